@@ -15,19 +15,23 @@ use super::samples::Samples;
 /// Cluster name in the results.
 pub(crate) const CLUSTER: &str = "recorded";
 
-/// The result of the last of `polls` polls that all receive these replies; the first began when the first node was
+/// The result of the last of `polls` polls that all receive these replies. The first poll begins when the first node was
 /// queried.
 pub(crate) fn analyze_replies(replies: &[Replies], naming: AddressTranslator, polls: u32) -> Arc<PollResult> {
     let interval = Duration::from_secs(5);
     let setup =
         AnalysisSettings { cluster: Arc::from(CLUSTER), naming, interval, ..AnalysisSettings::default() };
     let first = replies.iter().map(|replies| replies.queried_at).min().unwrap();
+
     let mut history = History::default();
-    let poll = |number| {
+    let mut last_result = None;
+    for number in 0..polls {
         let at = first.plus(interval * number);
-        poll_result::analyze(&setup, replies, &mut history, at, Duration::from_millis(40))
-    };
-    Arc::new((0..polls).map(poll).last().unwrap())
+        last_result =
+            Some(poll_result::analyze(&setup, replies, &mut history, at, Duration::from_millis(40)));
+    }
+
+    Arc::new(last_result.unwrap())
 }
 
 /// The exposition of a fresh result in text format 0.0.4.
@@ -43,15 +47,20 @@ pub(crate) fn samples(result: &Arc<PollResult>) -> Samples {
 /// The exposition after two polls with these replies. Also checks that both reports contain every finding.
 pub(crate) fn exposition_of(replies: &[Replies]) -> String {
     let result = analyze_replies(replies, AddressTranslator::default(), 2);
+
     let json = check_report::render_json(std::iter::once(&*result)).to_string();
-    let codes = result.check_results.iter().filter(|check_result| !check_result.state.findings().is_empty());
     let text = check_report::render_text(std::iter::once(&*result));
     let options = check_report::BriefOptions { text: Default::default(), width: 80, wraps_verdict: true };
     let brief = options.render(std::iter::once(&*result));
-    for code in codes.map(|check_result| check_result.check.code) {
-        assert!(text.contains(code) && json.contains(code), "{code} is in no report");
+
+    let with_findings =
+        result.check_results.iter().filter(|check_result| !check_result.state.findings().is_empty());
+    for code in with_findings.map(|check_result| check_result.check.code) {
+        assert!(text.contains(code), "{code} is in no report");
+        assert!(json.contains(code), "{code} is in no report");
         assert!(brief.contains(code) || result.view.members.is_empty(), "{code} is missing: {brief}");
     }
+
     let text = exposition(&result);
     assert!(text == exposition(&result), "two encodings of one result differ");
     Samples::parse(&text).unwrap_or_else(|error| panic!("{error}"));

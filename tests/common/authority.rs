@@ -18,13 +18,14 @@ impl Authority {
         let dir = TempDir::with_prefix("rce-authority-").expect("temporary directory");
         // Two authorities of the same name could not be told apart.
         params.distinguished_name.push(DnType::CommonName, dir.path().display().to_string());
+
         let key = KeyPair::generate().expect("a key");
         let issuer = CertifiedIssuer::self_signed(params, key).expect("a certificate");
         std::fs::write(dir.path().join("ca.pem"), issuer.pem()).expect("written");
         Self { issuer, dir }
     }
 
-    /// Path of a file in its directory.
+    /// Path of a file in the directory of the authority.
     pub(crate) fn path(&self, file: &str) -> PathBuf {
         self.dir.path().join(file)
     }
@@ -34,7 +35,7 @@ impl Authority {
         self.issue_until(who, name, 4096)
     }
 
-    /// The same for a certificate that expires when this year begins.
+    /// Like [`Self::issue`], for a certificate that expires when `year` begins.
     pub(crate) fn issue_until(&self, who: &str, name: &str, year: i32) -> (PathBuf, PathBuf) {
         let key = KeyPair::generate().expect("a key");
         let mut params = CertificateParams::new(vec![name.to_owned()]).expect("parameters");
@@ -42,7 +43,9 @@ impl Authority {
         // OpenSSL takes a certificate whose subject is the authority's name for a self-signed one.
         params.distinguished_name.push(DnType::CommonName, who);
         let certificate = params.signed_by(&key, &self.issuer).expect("a certificate");
-        let (cert_file, key_file) = (self.path(&format!("{who}.pem")), self.path(&format!("{who}.key")));
+
+        let cert_file = self.path(&format!("{who}.pem"));
+        let key_file = self.path(&format!("{who}.key"));
         std::fs::write(&cert_file, certificate.pem()).expect("written");
         std::fs::write(&key_file, key.serialize_pem()).expect("written");
         (cert_file, key_file)

@@ -30,8 +30,12 @@ fn program() -> String {
             Command::new(program).arg("--version").stdout(Stdio::null()).stderr(Stdio::null()).status();
         version.is_ok_and(|status| status.success())
     };
-    let named = std::env::var("RCE_CHROMIUM").ok();
-    named.unwrap_or_else(|| PROGRAMS.iter().find(|program| runs(program)).unwrap_or(&PROGRAMS[0]).to_string())
+
+    if let Ok(named) = std::env::var("RCE_CHROMIUM") {
+        return named;
+    }
+
+    PROGRAMS.into_iter().find(runs).unwrap_or(PROGRAMS[0]).to_owned()
 }
 
 /// A browser with one page. The process ends when this is dropped.
@@ -40,7 +44,7 @@ pub struct Browser {
     calls: RefCell<ChildStdin>,
     messages: Receiver<Json>,
     session: String,
-    last: Cell<u64>,
+    last_call_id: Cell<u64>,
     /// Errors that the browser reported: exceptions, failed loads, violations of the content security policy.
     complaints: RefCell<Vec<Json>>,
     _profile: TempDir,
@@ -53,6 +57,7 @@ impl Browser {
         if !available(&program) {
             return None;
         }
+
         let profile = TempDir::with_prefix("rce-browser-").expect("temporary directory");
         // The protocol uses file descriptors 3 and 4.
         let mut command = Command::new("sh");
@@ -67,9 +72,11 @@ impl Browser {
         command.args(["--disable-dev-shm-usage", "--no-first-run", "--lang=en-GB"]);
         command.arg(format!("--user-data-dir={}", profile.path().display()));
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
+
         let mut child = command.spawn().expect("sh");
         let calls = child.stdin.take().expect("piped");
         let mut replies = BufReader::new(child.stdout.take().expect("piped"));
+
         let (send, messages) = channel();
         spawn(move || {
             let mut bytes = Vec::new();
@@ -81,19 +88,22 @@ impl Browser {
                 bytes.clear();
             }
         });
+
         let mut this = Self {
             child,
             calls: RefCell::new(calls),
             messages,
             session: String::new(),
-            last: Cell::new(0),
+            last_call_id: Cell::new(0),
             complaints: RefCell::default(),
             _profile: profile,
         };
+
         let target = this.call("Target.createTarget", &json!({ "url": "about:blank" }));
         let attached =
             this.call("Target.attachToTarget", &json!({ "targetId": target["targetId"], "flatten": true }));
         this.session = attached["sessionId"].as_str().expect("a session").to_owned();
+
         for domain in ["Page", "Runtime", "Log"] {
             this.call(&format!("{domain}.enable"), &json!({}));
         }
@@ -109,14 +119,16 @@ impl Browser {
     }
 
     fn try_call(&self, method: &str, parameters: &Json) -> Result<Json, Json> {
-        let id = self.last.get() + 1;
-        self.last.set(id);
+        let id = self.last_call_id.get() + 1;
+        self.last_call_id.set(id);
         let mut call = json!({ "id": id, "method": method, "params": parameters });
         if !self.session.is_empty() && !method.starts_with("Browser.") {
             call["sessionId"] = self.session.as_str().into();
         }
+
         let mut calls = self.calls.borrow_mut();
         calls.write_all(format!("{call}\0").as_bytes()).expect("the browser reads");
+
         loop {
             let mut message =
                 self.messages.recv_timeout(HANGS).unwrap_or_else(|error| panic!("{method}: {error}"));
@@ -127,11 +139,11 @@ impl Browser {
                     Err(message["error"].take())
                 };
             }
-            self.hear(message);
+            self.record_if_error(message);
         }
     }
 
-    fn hear(&self, message: Json) {
+    fn record_if_error(&self, message: Json) {
         let complains = match message["method"].as_str() {
             Some("Runtime.exceptionThrown") => true,
             Some("Log.entryAdded") => message["params"]["entry"]["level"] == "error",
@@ -171,12 +183,14 @@ impl Browser {
     pub fn until(&self, what: &str, expression: &str) {
         let until = Instant::now() + HANGS;
         let parameters = json!({ "expression": format!("Boolean({expression})"), "returnByValue": true });
+
         loop {
             // The call fails if the browser leaves the page meanwhile.
             let reply = self.try_call("Runtime.evaluate", &parameters);
             if reply.as_ref().is_ok_and(|reply| reply["result"]["value"] == true) {
                 return;
             }
+
             assert!(Instant::now() < until, "not within 30 s: {what}: {reply:?}\n{}", self.text("body"));
             sleep(Duration::from_millis(50));
         }
@@ -189,7 +203,9 @@ impl Browser {
              element.scrollIntoView({{ block: 'center' }}); const box = element.getBoundingClientRect(); \
              return [box.x + box.width / 2, box.y + box.height / 2]; }})()"
         ));
-        let [x, y] = [middle[0].take(), middle[1].take()];
+        let x = middle[0].take();
+        let y = middle[1].take();
+
         self.call("Input.dispatchMouseEvent", &json!({ "type": "mouseMoved", "x": x, "y": y }));
         [x, y]
     }
@@ -219,6 +235,7 @@ impl Browser {
             "Enter" => (13, "\r"),
             other => panic!("no key {other}"),
         };
+
         for kind in ["keyDown", "keyUp"] {
             let mut event = json!({ "type": kind, "key": key, "code": key, "windowsVirtualKeyCode": code });
             if kind == "keyDown" && !text.is_empty() {
@@ -238,6 +255,7 @@ impl Browser {
         let metrics =
             json!({ "width": width, "height": height, "deviceScaleFactor": 1, "mobile": width < 600 });
         self.call("Emulation.setDeviceMetricsOverride", &metrics);
+
         let scheme = if dark { "dark" } else { "light" };
         let media = json!({ "features": [{ "name": "prefers-color-scheme", "value": scheme }] });
         self.call("Emulation.setEmulatedMedia", &media);
@@ -255,6 +273,7 @@ impl Browser {
              document.querySelector(selector)?.getBoundingClientRect().top ?? document.documentElement.scrollHeight; \
              return [top({from:?}), Math.min({most}, top({to:?}) - top({from:?})), innerWidth]; }})()"
         ));
+
         let clip = json!({ "x": 0, "y": place[0], "width": place[2], "height": place[1], "scale": 1 });
         let parameters =
             json!({ "format": "webp", "quality": 80, "clip": clip, "captureBeyondViewport": true });
@@ -271,6 +290,7 @@ impl Browser {
     pub fn is_sound(&self, what: &str) {
         let faults = self.eval(AUDIT);
         assert_eq!(faults, json!([]), "{what}: {faults:#}");
+
         let complaints = self.complaints.take();
         assert!(complaints.is_empty(), "{what}: {complaints:#?}");
     }

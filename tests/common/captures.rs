@@ -10,23 +10,34 @@ use redis_cluster_exporter::commands::Replies;
 static RECORDED: LazyLock<PathBuf> =
     LazyLock::new(|| unpack(include_bytes!("../data/captures/recorded.tar.xz")));
 
-/// Unpacks an archive into the target directory. The directory is named by the hash of the archive: it is unpacked once,
-/// not by every test binary. The rename makes the complete directory appear at once.
+/// Unpacks an archive into the target directory. The directory is named by the hash of the archive, so that all test
+/// programs share one copy. The rename makes the complete directory appear at once.
 fn unpack(archive: &[u8]) -> PathBuf {
     let home = Path::new(env!("CARGO_TARGET_TMPDIR"));
-    let hash = archive
-        .iter()
-        .fold(0xcbf2_9ce4_8422_2325u64, |h, b| (h ^ u64::from(*b)).wrapping_mul(0x100_0000_01b3));
-    let place = home.join(format!("captures-{hash:016x}"));
+    let place = home.join(format!("captures-{:016x}", hash_fnv1a(archive)));
+
     if !place.exists() {
         let fresh = tempfile::tempdir_in(home).unwrap();
         tar::Archive::new(lzma_rust2::XzReader::new(archive, false)).unpack(fresh.path()).unwrap();
         // Another test binary may have been faster: then its copy is used.
-        if fs::rename(fresh.path(), &place).is_err() {
+        let renamed = fs::rename(fresh.path(), &place);
+        if renamed.is_err() {
             assert!(place.exists(), "cannot move the unpacked captures to {}", place.display());
         }
     }
+
     place
+}
+
+fn hash_fnv1a(bytes: &[u8]) -> u64 {
+    const OFFSET_BASIS: u64 = 0xcbf2_9ce4_8422_2325;
+    const PRIME: u64 = 0x100_0000_01b3;
+
+    let mut hash = OFFSET_BASIS;
+    for byte in bytes {
+        hash = (hash ^ u64::from(*byte)).wrapping_mul(PRIME);
+    }
+    hash
 }
 
 /// One recorded state of a cluster.
@@ -37,7 +48,7 @@ pub(crate) struct State {
     pub(crate) name: String,
     /// Facts about the state, from `_truth.json`: what a correct result has to contain.
     pub(crate) truth: serde_json::Value,
-    /// Its capture directory.
+    /// The directory of the capture.
     pub(crate) dir: PathBuf,
 }
 
@@ -91,6 +102,7 @@ pub(crate) fn errors() -> Vec<(String, String, Vec<u8>)> {
             }
         }
     }
+
     errors.sort();
     errors
 }

@@ -28,7 +28,7 @@ impl Client {
         Self { address: address.to_owned(), connection: None }
     }
 
-    /// Sends a GET on the persistent connection. If the server has closed that, connects again, once.
+    /// Sends a GET on the persistent connection. If the server has closed the connection, connects again, once.
     pub(crate) fn get(&mut self, path: &str, headers: &str) -> Result<Response> {
         let request = self.request(path, headers);
         if let Some(connection) = self.connection.take()
@@ -36,6 +36,7 @@ impl Client {
         {
             return Ok(response);
         }
+
         let connection = self.connect()?;
         self.send(connection, &request)
     }
@@ -67,10 +68,12 @@ impl Client {
 
 fn send(stream: &mut BufReader<TcpStream>, request: &str) -> Result<Response> {
     stream.get_mut().write_all(request.as_bytes())?;
+
     let mut line = String::new();
     stream.read_line(&mut line)?;
     let invalid = |line: &str| Error::new(ErrorKind::InvalidData, format!("not an HTTP response: {line:?}"));
     let code = line.split(' ').nth(1).and_then(|code| code.parse().ok()).ok_or_else(|| invalid(&line))?;
+
     let mut length = 0;
     loop {
         line.clear();
@@ -80,6 +83,7 @@ fn send(stream: &mut BufReader<TcpStream>, request: &str) -> Result<Response> {
             length = value.parse().map_err(|_| invalid(&line))?;
         }
     }
+
     let mut body = vec![0; length];
     stream.read_exact(&mut body)?;
     Ok(Response { code, body })

@@ -6,7 +6,7 @@ use redis_cluster_exporter::config::PREFIX;
 /// One key of the configuration.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ConfigKey {
-    /// Path of the key: `poll.interval`. That of a cluster's setting begins with `defaults.`.
+    /// Path of the key: `poll.interval`. The path of a cluster's setting begins with `defaults.`.
     pub(crate) path: String,
     /// The default as it is written; `None` if the key has none.
     pub(crate) default: Option<String>,
@@ -19,14 +19,14 @@ pub(crate) struct ConfigKey {
 }
 
 impl ConfigKey {
-    /// The environment variable that sets it; `None` for keys that contain other keys.
+    /// The environment variable that sets the key; `None` for keys that contain other keys.
     pub(crate) fn variable(&self) -> Option<String> {
         self.default.as_ref().or(self.example.as_ref())?;
         let path = self.path.replace("clusters.", "cluster.");
         Some(format!("{PREFIX}{}", path.to_uppercase().replace('.', "__")))
     }
 
-    /// The value that the example has for its environment variable.
+    /// The value of the key in the example, written as for its environment variable.
     pub(crate) fn plain_value(&self) -> String {
         let value = self.default.as_ref().or(self.example.as_ref()).map_or("", String::as_str);
         value.trim_matches(['[', ']', '"']).to_owned()
@@ -39,29 +39,41 @@ pub(crate) fn config_keys() -> Vec<ConfigKey> {
     let mut comment = Vec::new();
     // The sections around the current line, each with its indentation.
     let mut sections: Vec<(usize, String)> = Vec::new();
+
     for line in include_str!("../../config.example.yaml").lines() {
         let text = line.trim();
         if let Some(words) = text.strip_prefix("# ") {
             comment.push(words);
             continue;
         }
+
         let is_commented_out = text.starts_with('#');
         let Some((key, value)) = text.trim_start_matches(['#', '-', ' ']).split_once(':') else {
             comment.clear();
             continue;
         };
-        let indent =
-            line.len() - line.trim_start_matches(' ').len() + if text.starts_with("- ") { 2 } else { 0 };
+
+        let spaces = line.len() - line.trim_start_matches(' ').len();
+        let list_marker = if text.starts_with("- ") { 2 } else { 0 };
+        let indent = spaces + list_marker;
         sections.retain(|(other, _)| *other < indent);
         sections.push((indent, key.to_owned()));
         let path = sections.iter().map(|(_, key)| key.as_str()).collect::<Vec<_>>().join(".");
+
         let value = Some(value.trim().to_owned()).filter(|value| !value.is_empty());
-        let (default, example) = if is_commented_out { (None, value) } else { (value, None) };
-        let (checks, meaning) = split_checks(&std::mem::take(&mut comment).join(" "));
+        let (checks, meaning) = split_checks(&comment.join(" "));
+        comment.clear();
         if !meaning.is_empty() {
-            keys.push(ConfigKey { path, default, example, meaning, checks });
+            let mut key = ConfigKey { path, default: None, example: None, meaning, checks };
+            if is_commented_out {
+                key.example = value;
+            } else {
+                key.default = value;
+            }
+            keys.push(key);
         }
     }
+
     keys
 }
 
@@ -80,6 +92,7 @@ fn split_checks(comment: &str) -> (Vec<&'static str>, String) {
 fn reads_keys_with_sections_defaults_and_checks() {
     let keys = config_keys();
     let find = |path: &str| keys.iter().find(|key| key.path == path).unwrap_or_else(|| panic!("no {path}"));
+
     assert_eq!(find("poll.interval").default.as_deref(), Some("5s"));
     assert_eq!(find("clusters.seeds").default.as_deref(), Some(r#"["127.0.0.1:6379"]"#));
     assert_eq!(find("defaults.tls.ca_file").example.as_deref(), Some("ca.pem"));

@@ -64,6 +64,7 @@ impl DnsServer {
                 return Self::serve(udp, tcp, address.port());
             }
         }
+
         panic!("no port is free for both UDP and TCP");
     }
 
@@ -80,9 +81,11 @@ impl DnsServer {
         let mut tasks = JoinSet::new();
         tasks.spawn(serve_udp(Arc::new(udp), Arc::clone(&state), watching));
         tasks.spawn(serve_tcp(tcp, Arc::clone(&state)));
+
         let files = TempDir::new().unwrap();
         let path = |file: &str| files.path().join(file);
         let resolver = Arc::new(Resolver::from_files(path("resolv.conf"), path("hosts"), port));
+
         let server = Self { state, released, files, port, resolver, _tasks: tasks };
         server.write_resolv_conf("nameserver 127.0.0.1\n");
         server.write_hosts("");
@@ -116,7 +119,7 @@ impl DnsServer {
         questions
     }
 
-    /// How often a name was looked up. A datagram that is sent again for want of an answer does not count.
+    /// How often a name was looked up. A datagram that is sent again after a missing answer does not count.
     pub fn count_lookups(&self, name: &str) -> usize {
         self.state.lock().unwrap().ids.get(name).map_or(0, BTreeSet::len)
     }
@@ -131,7 +134,7 @@ impl DnsServer {
         Arc::clone(&self.resolver)
     }
 
-    /// The port where it listens.
+    /// The port of the server.
     pub fn port(&self) -> u16 {
         self.port
     }
@@ -155,10 +158,13 @@ async fn serve_udp(socket: Arc<UdpSocket>, state: Arc<Mutex<State>>, released: w
     loop {
         // On Linux the next read fails when a client has closed its port.
         let Ok((length, client)) = socket.recv_from(&mut bytes).await else { continue };
-        let (answer, request) = (look_up(&state, &bytes[..length]), bytes[..length].to_vec());
-        let Some(response) = respond(&request, answer.clone(), 512) else { continue };
+        let request = &bytes[..length];
+        let answer = look_up(&state, request);
+        let Some(response) = respond(request, answer.clone(), 512) else { continue };
+
         if matches!(answer, Some(Answer::Held(_))) {
-            let (socket, mut released) = (Arc::clone(&socket), released.clone());
+            let socket = Arc::clone(&socket);
+            let mut released = released.clone();
             held.spawn(async move {
                 released.wait_for(|released| *released).await.unwrap();
                 socket.send_to(&response, client).await.unwrap();
@@ -177,6 +183,7 @@ async fn serve_tcp(listener: TcpListener, state: Arc<Mutex<State>>) {
         let mut request = vec![0; length.into()];
         stream.read_exact(&mut request).await.unwrap();
         state.lock().unwrap().over_tcp += 1;
+
         let answer = look_up(&state, &request);
         let Some(response) = respond(&request, answer, usize::MAX) else { continue };
         stream.write_u16(response.len().try_into().unwrap()).await.unwrap();
@@ -188,8 +195,11 @@ fn look_up(state: &Mutex<State>, request: &[u8]) -> Option<Answer> {
     let packet = Packet::parse(request).unwrap();
     let name = packet.questions[0].qname.to_string();
     let mut state = state.lock().unwrap();
+
     let wants_service = packet.questions[0].qtype == QTYPE::TYPE(TYPE::SRV);
-    let answer = if wants_service { &state.services } else { &state.answers }.get(&name).cloned();
+    let answers = if wants_service { &state.services } else { &state.answers };
+    let answer = answers.get(&name).cloned();
+
     if packet.questions[0].qtype == QTYPE::TYPE(TYPE::A) {
         state.ids.entry(name.clone()).or_default().insert(packet.id());
     }
@@ -203,6 +213,7 @@ fn respond(request: &[u8], answer: Option<Answer>, limit: usize) -> Option<Vec<u
     packet.additional_records.clear();
     let question = packet.questions[0].clone();
     let wants_ipv4 = question.qtype == QTYPE::TYPE(TYPE::A);
+
     let addresses = match answer {
         Some(Answer::Silent) => return None,
         Some(Answer::OnlyIpv4(_)) if !wants_ipv4 => return None,
@@ -227,6 +238,7 @@ fn respond(request: &[u8], answer: Option<Answer>, limit: usize) -> Option<Vec<u
             Vec::new()
         }
     };
+
     for ip in addresses.into_iter().filter(|ip| ip.is_ipv4() == wants_ipv4) {
         let data = match ip {
             IpAddr::V4(ip) => RData::A(A { address: ip.into() }),
@@ -234,6 +246,7 @@ fn respond(request: &[u8], answer: Option<Answer>, limit: usize) -> Option<Vec<u
         };
         packet.answers.push(ResourceRecord::new(question.qname.clone(), CLASS::IN, 5, data));
     }
+
     let mut bytes = packet.build_bytes_vec_compressed().unwrap();
     if bytes.len() > limit {
         packet.answers.clear();

@@ -28,7 +28,7 @@ const WALL_CLOCK: &str = "wall-clock";
 pub struct Exporter {
     child: Child,
     dir: TempDir,
-    /// Its listen address.
+    /// The listen address.
     pub address: String,
 }
 
@@ -38,17 +38,16 @@ pub struct Response {
     pub code: u16,
     /// Header lines, unparsed.
     pub head: String,
-    /// The body.
     pub body: String,
 }
 
 impl Exporter {
-    /// Starts it with these seeds and flags, and waits until it is ready.
+    /// Starts an exporter with these seeds and flags, and waits until it is ready.
     pub fn start(arguments: &[&str]) -> Self {
         Self::start_through(&[], arguments)
     }
 
-    /// The same through a command such as `env NAME=VALUE`, which must replace itself with the exporter.
+    /// Like [`Self::start`], through a command such as `env NAME=VALUE`, which must replace itself with the exporter.
     pub fn start_through(wrapper: &[&str], arguments: &[&str]) -> Self {
         let dir = TempDir::with_prefix("rce-exporter-").expect("temporary directory");
         let address = format!("127.0.0.1:{}", free_port());
@@ -56,67 +55,67 @@ impl Exporter {
         Self::launch_through(wrapper, dir, &address, &[&flags, arguments].concat(), &[])
     }
 
-    /// The same for flags that name the clusters themselves.
+    /// Like [`Self::start_through`], for flags that name the clusters themselves.
     pub fn with_flags_through(wrapper: &[&str], flags: &[&str]) -> Self {
         let dir = TempDir::with_prefix("rce-exporter-").expect("temporary directory");
         let address = format!("127.0.0.1:{}", free_port());
-        Self::launch_through(
-            wrapper,
-            dir,
-            &address,
-            &[&["--web.listen-address", &address], flags].concat(),
-            &[],
-        )
+        let arguments = [&["--web.listen-address", &address], flags].concat();
+        Self::launch_through(wrapper, dir, &address, &arguments, &[])
     }
 
-    /// Starts it with this YAML as its configuration file, and waits until it is ready.
+    /// Starts an exporter with this YAML as its configuration file, and waits until it is ready.
     pub fn with_file(yaml: &str) -> Self {
         Self::with_file_and(yaml, &[])
     }
 
-    /// The same with flags, which override the file.
+    /// Like [`Self::with_file`], with flags that override the file.
     pub fn with_file_and(yaml: &str, flags: &[&str]) -> Self {
         let address = format!("127.0.0.1:{}", free_port());
         Self::listening_at(&address, yaml, &[&["--web.listen-address", &address], flags].concat())
     }
 
-    /// The same where the file or a flag sets the listen address.
+    /// Like [`Self::with_file_and`], where the file or a flag sets the listen address.
     pub fn listening_at(address: &str, yaml: &str, flags: &[&str]) -> Self {
         let dir = TempDir::with_prefix("rce-exporter-").expect("temporary directory");
         let path = dir.path().join(FILE);
         std::fs::write(&path, yaml).expect("configuration");
+
         let file = ["--config.file", path.to_str().expect("UTF-8")];
         Self::launch(dir, address, &[&file, flags].concat(), &[])
     }
 
-    /// Starts it with these seeds and with `time` as its wall clock, in the format of [`set_wall_clock`]. `None` where
-    /// libfaketime is not installed.
+    /// Starts an exporter with these seeds and with `time` as its wall clock, in the format of [`set_wall_clock`]. `None`
+    /// where libfaketime is not installed.
     ///
     /// [`set_wall_clock`]: Self::set_wall_clock
     pub fn with_wall_clock(time: &str, arguments: &[&str]) -> Option<Self> {
         let dir = TempDir::with_prefix("rce-exporter-").expect("temporary directory");
         let environment = fake_wall_clock(&dir, time)?;
+
         let address = format!("127.0.0.1:{}", free_port());
         let flags = ["--web.listen-address", &address, "--cluster.name", CLUSTER];
         Some(Self::launch(dir, &address, &[&flags, arguments].concat(), &environment))
     }
 
-    /// Starts it with this configuration file, these flags and environment variables. If libfaketime is installed, the
-    /// test can set its wall clock; the second value says whether it can.
+    /// Starts an exporter with this configuration file, these flags and environment variables. The second value is whether
+    /// the test can set the wall clock, which needs libfaketime.
     pub fn with_environment(yaml: &str, flags: &[&str], environment: &[(&str, &str)]) -> (Self, bool) {
         let dir = TempDir::with_prefix("rce-exporter-").expect("temporary directory");
         let path = dir.path().join(FILE);
         std::fs::write(&path, yaml).expect("configuration");
+
         let address = format!("127.0.0.1:{}", free_port());
         let own = ["--config.file", path.to_str().expect("UTF-8"), "--web.listen-address", &address];
+
         let clock = fake_wall_clock(&dir, "+0");
         let has_clock = clock.is_some();
         let mut all = clock.unwrap_or_default();
         all.extend(environment.iter().map(|(name, value)| (*name, (*value).to_owned())));
+
         (Self::launch(dir, &address, &[&own, flags].concat(), &all), has_clock)
     }
 
-    /// Sets its wall clock: `+60` is a minute ahead of the machine's clock, `-3600` an hour behind.
+    /// Sets the wall clock of the exporter: `+60` is a minute ahead of the machine's clock, `-3600` an hour behind.
     pub fn set_wall_clock(&self, time: &str) {
         // The rename replaces the file at once: the exporter may be reading it.
         let new = self.dir.path().join("new");
@@ -124,12 +123,12 @@ impl Exporter {
         std::fs::rename(new, self.dir.path().join(WALL_CLOCK)).expect("renamed");
     }
 
-    /// Sends it a signal.
+    /// Sends a signal to the exporter.
     pub fn signal(&self, name: &str) {
         signal(self.child.id(), name);
     }
 
-    /// Replaces its configuration file and sends SIGHUP, which reloads it.
+    /// Replaces the configuration file and sends SIGHUP, which reloads it.
     pub fn reload(&self, yaml: &str) {
         self.write_file(yaml);
         self.signal("HUP");
@@ -141,7 +140,7 @@ impl Exporter {
         std::fs::write(self.dir.path().join(PANICS), clusters.join("\n")).expect("a file");
     }
 
-    /// Replaces its configuration file without a reload.
+    /// Replaces the configuration file without a reload.
     pub fn write_file(&self, yaml: &str) {
         std::fs::write(self.dir.path().join(FILE), yaml).expect("configuration");
     }
@@ -167,8 +166,10 @@ impl Exporter {
         command.args(arguments);
         command.env_clear().env("PATH", std::env::var("PATH").unwrap_or_default());
         command.env("RCE_PANIC_FILE", dir.path().join(PANICS)).envs(environment.iter().cloned());
+
         let child = command.stdout(Stdio::null()).stderr(log).spawn().expect("the program starts");
         let mut this = Self { child, dir, address: address.to_owned() };
+
         let until = Instant::now() + HANGS;
         while this.get("/-/ready", "").is_none_or(|response| response.code != 200) {
             assert!(this.lives(), "the exporter ended:\n{}", this.log());
@@ -183,7 +184,6 @@ impl Exporter {
         self.child.try_wait().expect("wait").is_none()
     }
 
-    /// Its process id.
     pub fn pid(&self) -> u32 {
         self.child.id()
     }
@@ -195,13 +195,13 @@ impl Exporter {
         peak.trim().trim_end_matches(" kB").parse::<u64>().expect("kB") * 1024
     }
 
-    /// A file of its `/proc` directory, which other users may read: `cmdline`, `environ`.
+    /// A file of the exporter's `/proc` directory, which other users may read: `cmdline`, `environ`.
     pub fn shown(&self, file: &str) -> String {
         let bytes = std::fs::read(format!("/proc/{}/{file}", self.child.id())).expect("it runs");
         String::from_utf8_lossy(&bytes).into_owned()
     }
 
-    /// Its log so far.
+    /// The log of the exporter so far.
     pub fn log(&self) -> String {
         std::fs::read_to_string(self.dir.path().join("log")).unwrap_or_default()
     }
@@ -216,9 +216,11 @@ impl Exporter {
     pub fn ask(&self, method: &str, path: &str, lines: &str) -> Option<Response> {
         let mut stream = TcpStream::connect(&self.address).ok()?;
         stream.set_read_timeout(Some(HANGS)).ok()?;
+
         let host = &self.address;
         // HTTP/1.0: the body ends where the connection ends.
         write!(stream, "{method} {path} HTTP/1.0\r\nHost: {host}\r\n{lines}\r\n").ok()?;
+
         let mut text = String::new();
         stream.read_to_string(&mut text).ok()?;
         let (head, body) = text.split_once("\r\n\r\n")?;
@@ -241,13 +243,16 @@ impl Exporter {
     /// Scrapes until every cluster has a poll that began after this call.
     pub fn fresh(&self) -> Samples {
         let now = SystemTime::now().duration_since(UNIX_EPOCH).expect("after 1970").as_secs_f64();
+
         let mut text = String::new();
         await_that("a new poll of every cluster", || {
             text = self.text();
             let lines = text.lines().filter(|line| line.starts_with("rediscluster_poll_timestamp_seconds{"));
             let times = lines.filter_map(|line| line.rsplit(' ').next()?.parse().ok());
-            times.reduce(f64::min) > Some(now)
+            let oldest = times.reduce(f64::min);
+            oldest.is_some_and(|time| time > now)
         });
+
         Samples::parse(&text).expect("a valid exposition")
     }
 
@@ -270,6 +275,7 @@ impl Exporter {
             if holds(&samples) {
                 return samples;
             }
+
             assert!(
                 Instant::now() < until,
                 "not within {HANGS:?}: {what}\n{}\n{}",
@@ -283,6 +289,7 @@ impl Exporter {
     /// Sends SIGTERM, waits for the end and returns the exit status.
     pub fn terminate(mut self) -> ExitStatus {
         signal(self.child.id(), "TERM");
+
         let until = Instant::now() + HANGS;
         while self.lives() {
             assert!(Instant::now() < until, "not ended within {HANGS:?} of SIGTERM:\n{}", self.log());
@@ -297,10 +304,13 @@ fn fake_wall_clock(dir: &TempDir, time: &str) -> Option<Vec<(&'static str, Strin
     if !available("faketime") {
         return None;
     }
+
     let library = Command::new("faketime").args(["-f", "+0", "printenv", "LD_PRELOAD"]).output();
     let library = String::from_utf8(library.expect("faketime").stdout).expect("UTF-8");
+
     let file = dir.path().join(WALL_CLOCK);
     std::fs::write(&file, time).expect("a file");
+
     let variables = [
         ("LD_PRELOAD", library.trim()),
         ("FAKETIME_TIMESTAMP_FILE", file.to_str().expect("UTF-8")),

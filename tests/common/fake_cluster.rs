@@ -24,12 +24,14 @@ impl Served {
     /// Serves the cluster. Its nodes get new addresses: free ports of 127.0.0.1.
     pub fn start(mut cluster: Cluster) -> Self {
         let runtime = Builder::new_multi_thread().worker_threads(2).enable_all().build().expect("a runtime");
+
         let mut nodes = BTreeMap::new();
         for name in cluster.names() {
             let node = runtime.block_on(FakeNode::answering(CannedReplies::new()).password(PASSWORD).spawn());
             cluster = cluster.at(&name, &node.address());
             nodes.insert(name, node);
         }
+
         let mut this = Self { cluster, nodes, _runtime: runtime };
         this.change(|cluster| cluster);
         this
@@ -58,7 +60,7 @@ impl Served {
         &self.nodes[name]
     }
 
-    /// Value of the label `redis_node` of its series.
+    /// Value of the label `redis_node` in the series of this node.
     pub fn label(&self, name: &str) -> String {
         self.nodes[name].address().to_string()
     }
@@ -76,15 +78,18 @@ pub fn answers(replies: &Replies) -> CannedReplies {
         "{} has no replies: set a fault on its fake node instead",
         replies.target
     );
+
     let command = |command_id: CommandId| match command_id {
         // The fake node selects the requested settings.
         CommandId::ConfigGet => "CONFIG GET".to_owned(),
         _ => command_id.definition().args.join(" ").to_uppercase(),
     };
+
     // The fake node replies to PING without a stored reply, because PING may have an argument to return.
     let answered = replies.command_replies.iter().filter(|answer| answer.command != CommandId::Ping);
     let mut answers: CannedReplies =
         answered.map(|answer| (command(answer.command), (*answer.reply).clone())).collect();
+
     answers.insert("CLIENT SETNAME".to_owned(), Reply::Status("OK".to_owned()));
     answers
 }

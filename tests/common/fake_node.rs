@@ -34,7 +34,7 @@ pub enum Fault {
     Hang,
     /// Never replies to a request with a command that begins with this.
     HangAt(&'static str),
-    /// Closes the connection for such a request.
+    /// Closes the connection at a request with a command that begins with this.
     CloseAt(&'static str),
     /// Replies to each request after this delay.
     Slow(Duration),
@@ -52,7 +52,7 @@ pub enum Fault {
     TlsAlert,
     /// Replies with a bulk string of nine terabytes.
     EndlessBulk,
-    /// Replies with a text of a possible length.
+    /// Replies with a bulk string of 250 MB, a length that Redis allows.
     LongText,
     /// Replies with an INFO that counts an endless number of error codes.
     EndlessErrorCodes,
@@ -152,6 +152,7 @@ impl Script {
     fn start(self, target: Target, listening: Listening) -> FakeNode {
         let state = Arc::new(Mutex::new(self.state));
         let (changed, watching) = watch::channel(());
+
         let mut tasks = JoinSet::new();
         tasks.spawn(serve(listening, self.acceptor, state.clone(), watching));
         FakeNode { target, state, changed, _tasks: tasks }

@@ -4,6 +4,7 @@ use std::fmt::Write as _;
 use std::fs;
 use std::path::Path;
 
+/// How many changed lines of each text a failure shows.
 const SHOWN: usize = 12;
 
 /// Compares `actual` with the file at `path`, relative to the crate. With `UPDATE=1` in the environment it writes the
@@ -18,6 +19,7 @@ pub(crate) fn golden(path: &str, actual: &str) {
         fs::write(&file, actual).unwrap();
         return;
     }
+
     let expected = fs::read_to_string(&file)
         .unwrap_or_else(|error| panic!("{path}: {error}; write it with UPDATE=1 cargo test"));
     if let Some(difference) = difference(&expected, actual) {
@@ -25,7 +27,7 @@ pub(crate) fn golden(path: &str, actual: &str) {
     }
 }
 
-/// The same for the output below a command in a document. The output ends with its block of code.
+/// Like [`golden`], for the output below a command in a document. The output ends with its block of code.
 pub(crate) fn golden_output(path: &str, command: &str, output: &str) {
     let page = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(path)).unwrap();
     let prompt = format!("$ {command}\n");
@@ -40,15 +42,19 @@ fn difference(expected: &str, actual: &str) -> Option<String> {
     if expected == actual {
         return None;
     }
-    let (old, new): (Vec<_>, Vec<_>) = (expected.lines().collect(), actual.lines().collect());
+
+    let old: Vec<_> = expected.lines().collect();
+    let new: Vec<_> = actual.lines().collect();
     let same = old.iter().zip(&new).take_while(|(a, b)| a == b).count();
     let tail = |lines: &[&str]| lines.len() - same;
     let after = old.iter().rev().zip(new.iter().rev()).take_while(|(a, b)| a == b).count();
     let after = after.min(tail(&old)).min(tail(&new));
+
     let mut text = String::new();
     for (number, line) in old.iter().enumerate().take(same).skip(same.saturating_sub(2)) {
         writeln!(text, "  {:>5} {line}", number + 1).unwrap();
     }
+
     for (sign, lines) in [('-', &old), ('+', &new)] {
         let changed = &lines[same..lines.len() - after];
         for (number, line) in changed.iter().enumerate().take(SHOWN) {
@@ -58,6 +64,7 @@ fn difference(expected: &str, actual: &str) -> Option<String> {
             writeln!(text, "{sign}       … {} more lines", changed.len() - SHOWN).unwrap();
         }
     }
+
     if old == new {
         text.push_str("the lines are the same: the line ends differ\n");
     }
@@ -67,9 +74,11 @@ fn difference(expected: &str, actual: &str) -> Option<String> {
 #[test]
 fn shows_changed_lines_with_two_lines_before() {
     assert_eq!(difference("a\nb\n", "a\nb\n"), None);
+
     let expected = "1\n2\n3\nold\n5\n6\n";
     let shown = difference(expected, "1\n2\n3\nnew\nmore\n5\n6\n").unwrap();
     assert_eq!(shown, "      2 2\n      3 3\n-     4 old\n+     4 new\n+     5 more\n");
+
     assert_eq!(difference("a\na\n", "a\n").unwrap(), "      1 a\n-     2 a\n");
     assert!(difference("a\n", "a").unwrap().contains("line ends"));
 }

@@ -1,4 +1,4 @@
-//! Replies with whatever text a broken or evil node may put into them.
+//! Replies with whatever text a broken or hostile node may put into them.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,7 +8,7 @@ use redis_cluster_exporter::model::reply::Reply;
 
 use super::simulated_cluster::{Cluster, START};
 
-/// What no server would say, and a broken or evil one may.
+/// Texts that no healthy server sends, but a broken or hostile one may.
 pub(crate) fn strange_texts() -> Vec<Vec<u8>> {
     let mut texts: Vec<Vec<u8>> = [
         "\"",
@@ -27,6 +27,7 @@ pub(crate) fn strange_texts() -> Vec<Vec<u8>> {
     ]
     .map(|text| text.as_bytes().to_vec())
     .to_vec();
+
     texts.push(vec![b'x'; 10_000]);
     texts.push("ü".repeat(5_000).into_bytes());
     texts.push(vec![0xff, 0xfe, 0xc3, 0x28]);
@@ -53,13 +54,15 @@ pub(crate) fn lines(head: &str, text: &[u8], tail: &str) -> Vec<u8> {
     [head.as_bytes(), text, tail.as_bytes(), b"\r\n"].concat()
 }
 
-/// All that a node can say, with this text everywhere and twice.
+/// The replies of a cluster that have this text twice in every place where a node can send text.
 pub(crate) fn replies_with(text: &[u8]) -> Vec<Replies> {
     let mut all = Cluster::healthy(2, 1).hostname("m1", &"h".repeat(10_000)).replies();
     for replies in &mut all {
         let mut info = bytes(replies, CommandId::Info);
         let mut cluster = bytes(replies, CommandId::ClusterInfo);
-        let (mut commands, mut latencies) = (Vec::new(), Vec::new());
+        let mut commands = Vec::new();
+        let mut latencies = Vec::new();
+
         for _ in 0..2 {
             for (head, tail) in [
                 ("availability_zone:", ""),
@@ -73,8 +76,10 @@ pub(crate) fn replies_with(text: &[u8]) -> Vec<Replies> {
             ] {
                 info.extend(lines(head, text, tail));
             }
+
             cluster.extend(lines("cluster_stats_messages_", text, "_sent:7"));
             cluster.extend(lines("cluster_stats_messages_", text, "_received:7"));
+
             commands.extend(lines("cmdstat_", text, ":calls=5,usec=9,rejected_calls=0,failed_calls=0"));
             latencies.extend(lines(
                 "latency_percentiles_usec_",
@@ -83,18 +88,21 @@ pub(crate) fn replies_with(text: &[u8]) -> Vec<Replies> {
             ));
             latencies.extend(lines("latency_percentiles_usec_get:p", text, "=1.0"));
         }
+
         let mut head = b"valkey_version:".to_vec();
         head.extend(text);
         head.extend(b"\r\n");
         info.splice(0..0, head);
+
         put(replies, CommandId::Info, Reply::Bulk(info));
-        // CLUSTER INFO has no free text: one that is not even text is no answer.
+        // CLUSTER INFO has no free text. Invalid UTF-8 would make the whole reply invalid.
         if std::str::from_utf8(&cluster).is_ok() {
             put(replies, CommandId::ClusterInfo, Reply::Bulk(cluster));
         }
         put(replies, CommandId::CommandStats, Reply::Bulk(commands));
         put(replies, CommandId::LatencyStats, Reply::Bulk(latencies));
         put(replies, CommandId::ShardId, Reply::Bulk(text.to_vec()));
+
         let event =
             || Reply::Array(vec![Reply::Bulk(text.to_vec()), Reply::Int(1), Reply::Int(2), Reply::Int(3)]);
         put(replies, CommandId::LatencyLatest, Reply::Array(vec![event(), event()]));

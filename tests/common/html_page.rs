@@ -106,7 +106,7 @@ const MORE: [&str; 6] = ["type", "viewbox", "width", "start", "x", "y"];
 pub(crate) struct Element {
     pub(crate) name: String,
     pub(crate) attributes: BTreeMap<String, String>,
-    /// All text in it, that of nested elements included.
+    /// All text in the element, including the text of nested elements.
     pub(crate) text: String,
 }
 
@@ -132,7 +132,7 @@ impl Page {
         Self::parse(html, assert_singular_after_one)
     }
 
-    /// As [`Self::read`], for a page that quotes random replies: any words are allowed.
+    /// Like [`Self::read`], for a page that quotes random replies: any words are allowed.
     pub(crate) fn read_with_any_words(html: &str) -> Self {
         Self::parse(html, |_| {})
     }
@@ -141,6 +141,7 @@ impl Page {
     fn parse(html: &str, check_text: fn(&str)) -> Self {
         let mut page = Self { elements: Vec::new() };
         let mut open: Vec<usize> = Vec::new();
+
         for token in Tokenizer::new(html) {
             let Ok(token) = token;
             match token {
@@ -153,6 +154,7 @@ impl Page {
                         let known = ATTRIBUTES.contains(&&**attribute) || MORE.contains(&&**attribute);
                         assert!(known, "<{name} {attribute}> is not allowed in a page");
                     }
+
                     if !VOID.contains(&&*name) && !tag.self_closing {
                         open.push(page.elements.len());
                     }
@@ -165,13 +167,16 @@ impl Page {
                 Token::String(data) => {
                     let data = text(&data);
                     check_text(&data);
-                    open.iter().for_each(|at| page.elements[*at].text.push_str(&data));
+                    for at in &open {
+                        page.elements[*at].text.push_str(&data);
+                    }
                 }
                 Token::Doctype(_) => {}
                 Token::Comment(comment) => panic!("a comment in the page: {}", text(&comment)),
                 Token::Error(error) => panic!("{:?}", *error),
             }
         }
+
         assert!(open.is_empty(), "not closed: {open:?}");
         page.check_ids();
         page.check_links();
@@ -181,8 +186,10 @@ impl Page {
     fn check_ids(&self) {
         let mut ids = BTreeSet::new();
         for id in self.elements.iter().map(|element| element.attribute("id")).filter(|id| !id.is_empty()) {
-            assert!(ids.insert(id), "the id {id} occurs twice");
+            let is_new = ids.insert(id);
+            assert!(is_new, "the id {id} occurs twice");
         }
+
         for element in &self.elements {
             let labels = element.attribute("aria-labelledby").split(' ').filter(|id| !id.is_empty());
             let anchor = element.attribute("href").strip_prefix('#').into_iter();
@@ -203,6 +210,7 @@ impl Page {
                 let icon = element.name == "link" && link.starts_with("data:image/svg+xml,");
                 assert!(local || icon, "{element:?}");
             }
+
             if element.name == "script" {
                 assert_eq!(element.attribute("src"), "/assets/page.js");
                 assert!(element.text.is_empty());

@@ -20,7 +20,7 @@ pub(crate) struct NaiveRow {
     pub(crate) primary: Option<String>,
     pub(crate) epoch: u64,
     pub(crate) connected: bool,
-    /// Ascending.
+    /// The owned slots, in ascending order.
     pub(crate) slots: Vec<u16>,
     pub(crate) open: Vec<String>,
     words: Vec<String>,
@@ -65,6 +65,7 @@ impl Files {
         let text = fs::read_to_string(self.0.join(format!("{stem}.resp"))).unwrap();
         let mut lines = text.split("\r\n");
         let mut arrays: Vec<Vec<String>> = Vec::new();
+
         while let Some(line) = lines.next() {
             let word = match line.chars().next() {
                 Some('*') => {
@@ -77,6 +78,7 @@ impl Files {
             };
             arrays.last_mut().unwrap().push(word.to_owned());
         }
+
         arrays.split_off(skip)
     }
 
@@ -100,10 +102,12 @@ impl Fields {
 impl NaiveRow {
     pub(crate) fn read(line: &str) -> Self {
         let words: Vec<String> = line.split(' ').map(str::to_owned).collect();
+
         let endpoint = words[1].split(',').next().unwrap();
         let (address, bus_port) = endpoint.split_once('@').unwrap();
         let colon = address.rfind(':').unwrap();
         let address = (address[..colon].to_owned(), address[colon + 1..].parse().unwrap());
+
         let mut slots = Vec::new();
         let (open, owned): (Vec<String>, Vec<String>) =
             words[8..].iter().cloned().partition(|w| w.starts_with('['));
@@ -111,6 +115,7 @@ impl NaiveRow {
             let (first, last) = word.split_once('-').unwrap_or((&word, &word));
             slots.extend(first.parse::<u16>().unwrap()..=last.parse().unwrap());
         }
+
         Self {
             id: words[0].clone(),
             address: (address != (String::new(), 0)).then_some(address),

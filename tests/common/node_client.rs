@@ -73,7 +73,7 @@ impl TestClient {
         self.query_with(false, &[]).await
     }
 
-    /// With the slow commands.
+    /// Queries the node with the slow commands.
     pub async fn query_slow(&mut self) -> Replies {
         self.query_with(true, &[]).await
     }

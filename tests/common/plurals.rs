@@ -38,20 +38,24 @@ pub(crate) fn has_plural_after_one(text: &str) -> bool {
     if !text.contains("1 ") {
         return false;
     }
+
     let words: Vec<&str> = text.split_whitespace().collect();
     for (index, word) in words.iter().enumerate() {
         if word.trim_start_matches('(') != "1" {
             continue;
         }
+
         let before = if index == 0 { "" } else { words[index - 1].trim_start_matches('(') };
         if NUMBERED.iter().any(|numbered| numbered.eq_ignore_ascii_case(before)) {
             continue;
         }
+
         let noun = words[index + 1..].iter().copied().find(|word| !QUALIFIERS.contains(word)).unwrap_or("");
         if PLURALS.contains(&noun.trim_end_matches(['.', ',', ':', ';', '?', ')'])) {
             return true;
         }
     }
+
     false
 }
 

@@ -1,5 +1,5 @@
-//! Hands out ports for servers that cannot bind port 0, such as Redis. No two tests get the same one, also of several test
-//! programs that run at the same time: a file that all of them lock has the next port.
+//! Hands out ports for servers that cannot bind port 0, such as Redis. No two tests get the same port, even in test programs
+//! that run at the same time: the next port is in a file that all programs lock.
 #![allow(unreachable_pub, reason = "each test program uses its part")]
 
 use std::fs::OpenOptions;
@@ -8,8 +8,8 @@ use std::ops::Range;
 
 use tokio::net::TcpSocket;
 
-/// Lower than the ports that the kernel gives to outgoing connections and to port 0. They are handed out in their order, so
-/// that one whose server ended comes again after all others.
+/// The ports to hand out, which are lower than those that the kernel gives to outgoing connections and to port 0. They are
+/// handed out in order, so that the port of an ended server is reused as late as possible.
 const PORTS: Range<u16> = 20_000..32_768;
 
 /// A port on which nobody listens.
@@ -26,6 +26,7 @@ pub fn free_ports(count: u16) -> u16 {
     file.lock().expect("a lock");
     let mut text = String::new();
     file.read_to_string(&mut text).expect("a number");
+
     let mut first = text.parse().unwrap_or(PORTS.start);
     let mut next = first;
     while next < first + count {
@@ -39,13 +40,15 @@ pub fn free_ports(count: u16) -> u16 {
             first = next;
         }
     }
+
     file.rewind().expect("a file");
     // Always five digits, which replace the previous ones.
     write!(file, "{next}").expect("a file");
     first
 }
 
-/// Does not listen: a process that another thread starts has a copy of the socket for a moment, and would keep the port from its server.
+/// Whether the port is free. The probe does not listen: a process that another thread starts has a copy of the socket for a
+/// moment, and would keep the port from its server.
 fn can_bind(port: u16) -> bool {
     let socket = TcpSocket::new_v4().expect("a socket");
     socket.set_reuseaddr(true).expect("an option of sockets");

@@ -9,7 +9,7 @@ const TICKS: f64 = 100.0;
 /// Resources that a process uses, or has used so far.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Usage {
-    /// CPU time of all its threads, in user space and in the kernel.
+    /// CPU time of all threads, in user space and in the kernel.
     pub(crate) cpu_seconds: f64,
     /// `VmRSS`
     pub(crate) rss_mb: f64,
@@ -32,8 +32,9 @@ impl Usage {
             let line = status.lines().find_map(|line| line.strip_prefix(key)).expect("a line of status");
             line.split_ascii_whitespace().next().and_then(|word| word.parse::<f64>().ok()).expect("a number")
         };
+
         Self {
-            // The first is more precise, the second includes threads that have ended.
+            // `schedstat` is more precise, but only the ticks include threads that have ended.
             cpu_seconds: scheduled(pid).max(ticks(pid)),
             rss_mb: number("VmRSS:") / 1024.0,
             anonymous_mb: number("RssAnon:") / 1024.0,

@@ -23,17 +23,18 @@ impl Prometheus {
         Self::with_rules(targets, "")
     }
 
-    /// The same, with a rule file.
+    /// Like [`Self::start`], with a rule file.
     pub fn with_rules(targets: &[(&str, &str)], rules: &str) -> Self {
         Self::with_rules_and_jobs(targets, rules, &[])
     }
 
-    /// The same, with more entries for `scrape_configs`.
+    /// Like [`Self::with_rules`], with more entries for `scrape_configs`.
     pub fn with_rules_and_jobs(targets: &[(&str, &str)], rules: &str, more_jobs: &[Value]) -> Self {
         let dir = TempDir::with_prefix("rce-prometheus-").expect("temporary directory");
         let mut config = "global: {scrape_interval: 1s, scrape_timeout: 1s, evaluation_interval: 1s}\n\
                           rule_files: [rules.yml]\nscrape_configs:\n"
             .to_owned();
+
         let mut jobs: Vec<&str> = targets.iter().map(|(job, _)| *job).collect();
         jobs.dedup();
         for job in jobs {
@@ -45,6 +46,7 @@ impl Prometheus {
         for job in more_jobs {
             config += &format!("  - {job}\n");
         }
+
         std::fs::write(dir.path().join("rules.yml"), rules).expect("rules");
         Self::launch(dir, &config)
     }
@@ -63,6 +65,7 @@ impl Prometheus {
 
     fn launch(dir: TempDir, config: &str) -> Self {
         std::fs::write(dir.path().join("prometheus.yml"), config).expect("configuration");
+
         let address = format!("127.0.0.1:{}", free_port());
         let mut command = Command::new("prometheus");
         command.current_dir(dir.path()).arg(format!("--web.listen-address={address}"));

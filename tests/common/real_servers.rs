@@ -6,8 +6,9 @@
     reason = "tests choose the server by environment variables and wait with a time limit"
 )]
 
+mod node_files;
+
 use std::cell::RefCell;
-use std::ffi::OsStr;
 use std::fs::Permissions;
 use std::io::{ErrorKind, Write};
 use std::net::TcpListener;
@@ -136,11 +137,13 @@ pub fn cli(address: &str, password: Option<&str>, words: &[&str]) -> String {
 fn cli_of(program: &str, address: &str, password: Option<&str>, words: &[&str]) -> String {
     let (host, port) = address.rsplit_once(':').expect("host:port");
     let host = host.trim_start_matches('[').trim_end_matches(']');
+
     let mut command = Command::new("timeout");
     command.arg("10").arg(program).args(["-h", host, "-p", port]).args(words);
     if let Some(password) = password {
         command.env("REDISCLI_AUTH", password);
     }
+
     let output = command.output().expect("redis-cli");
     String::from_utf8(output.stdout).expect("UTF-8").replace('\r', "").trim_end().to_owned()
 }
@@ -196,9 +199,11 @@ impl Shape {
     pub fn boot(self) -> Cluster {
         let dir = TempDir::with_prefix("rce-cluster-").expect("temporary directory");
         let cli = self.cli_script(&dir);
+
         let nodes = self.primaries * (1 + self.replicas);
-        // Of the client, of the cluster bus, and `{spare}`.
+        // Each node has three ports: for clients, for the cluster bus, and `{spare}`.
         let ports = free_ports(u16::try_from(3 * nodes).expect("a small cluster"));
+
         let counts = [self.primaries, self.replicas, ports.into()].map(|count| count.to_string());
         let mut command = script(&dir, &cli, "up", &counts.each_ref().map(String::as_str));
         command.args(&self.conf).env("CLUSTER_HOST", self.host);
@@ -206,6 +211,7 @@ impl Shape {
         if let Some(password) = &self.password {
             command.env("REDISCLI_AUTH", password);
         }
+
         let nodes = run(command).lines().map(str::to_owned).collect();
         Cluster { dir, nodes, primaries: self.primaries, password: self.password, cli }
     }
@@ -215,6 +221,7 @@ impl Shape {
         if self.cli_options.is_empty() {
             return cli_program();
         }
+
         let path = dir.path().join("cli");
         let text = format!("#!/bin/sh\nexec {} {} \"$@\"\n", cli_program(), self.cli_options);
         std::fs::write(&path, text).expect("a script");
@@ -301,7 +308,8 @@ impl Cluster {
         value.parse().unwrap_or_else(|e| panic!("{key}:{value} of {address}: {e}"))
     }
 
-    /// The client id of the exporter's oldest connection to each node. It opens further ones at any time, as for a slow log.
+    /// The client id of the exporter's oldest connection to each node. The exporter opens more connections at any time, for
+    /// example to read a slow log.
     pub fn list_poll_connections(&self) -> Vec<u64> {
         let mut oldest = Vec::new();
         for node in self.nodes() {
@@ -356,7 +364,7 @@ impl Cluster {
         self.start_program(address, &server());
     }
 
-    /// The same with another program as server.
+    /// Starts a node that was killed, with another program as server.
     pub fn start_program(&self, address: &str, program: &str) {
         let mut command = script(&self.dir, &self.cli, "start", &[]);
         command.env("REDIS_SERVER", program);
@@ -364,95 +372,8 @@ impl Cluster {
         if let Some(password) = &self.password {
             command.env("REDISCLI_AUTH", password);
         }
+
         run(command);
-    }
-
-    /// Kills a node and starts it at the same address without its files: empty, and with a new id. Returns the directory
-    /// with the old files.
-    pub fn lose_volume(&self, address: &str) -> PathBuf {
-        let volume = TempDir::with_prefix_in("volume-", &self.dir).expect("a directory").keep();
-        self.swap_volume(address, &volume);
-        volume
-    }
-
-    /// Kills a node and starts it with the files in `volume`, which then holds the node's previous ones.
-    pub fn swap_volume(&self, address: &str, volume: &Path) {
-        self.kill(address);
-        let (node, own) = (self.node_dir(address), TempDir::new_in(&self.dir).expect("a directory"));
-        let is_of_the_script = |name: &OsStr| ["conf", "log", "pid"].iter().any(|own| name == *own);
-        for (from, to) in [(&*node, own.path()), (volume, &*node), (own.path(), volume)] {
-            for entry in std::fs::read_dir(from).expect("a directory") {
-                let name = entry.expect("an entry").file_name();
-                if !is_of_the_script(&name) {
-                    std::fs::rename(from.join(&name), to.join(&name)).expect("renamed");
-                }
-            }
-        }
-        self.start(address);
-    }
-
-    /// Starts an empty node with the configuration of the others and returns its address. No other node knows it yet.
-    pub fn add(&mut self) -> String {
-        let (address, dir) = self.elsewhere();
-        std::fs::create_dir(&dir).expect("a directory");
-        self.write_conf(&self.node_dir(&self.nodes[0]), &dir);
-        self.start(&address);
-        self.nodes.push(address.clone());
-        address
-    }
-
-    /// Starts a killed node on other ports, with the files that it had, and returns its address.
-    pub fn start_elsewhere(&mut self, node: &str) -> String {
-        let (address, dir) = self.elsewhere();
-        std::fs::rename(self.node_dir(node), &dir).expect("renamed");
-        self.write_conf(&dir, &dir);
-        self.start(&address);
-        let old = self.nodes.iter().position(|one| one == node).expect("a node of this cluster");
-        self.nodes[old].clone_from(&address);
-        address
-    }
-
-    /// Exchanges the node ids and node tables of two killed nodes, of this cluster or of two: what happens when pods get
-    /// each other's IP address.
-    pub fn exchange_identity(&self, node: &str, other: &Self, other_node: &str) {
-        let (one, two) = (self.file(node, "nodes.conf"), other.file(other_node, "nodes.conf"));
-        let kept = std::fs::read(&one).expect("nodes.conf");
-        std::fs::copy(&two, &one).expect("nodes.conf");
-        std::fs::write(&two, kept).expect("nodes.conf");
-    }
-
-    /// Deletes node id, node table and data of a killed node. It starts as a new node, like a pod that lost its volume.
-    pub fn erase(&self, node: &str) {
-        for entry in std::fs::read_dir(self.node_dir(node)).expect("a directory") {
-            let path = entry.expect("an entry").path();
-            let is_kept =
-                path.file_name().is_some_and(|name| ["conf", "log", "pid"].iter().any(|kept| name == *kept));
-            match (is_kept, path.is_dir()) {
-                (true, _) => {}
-                (false, true) => std::fs::remove_dir_all(path).expect("removed"),
-                (false, false) => std::fs::remove_file(path).expect("removed"),
-            }
-        }
-    }
-
-    /// A free address, and the directory for a node there.
-    fn elsewhere(&self) -> (String, PathBuf) {
-        let host = self.nodes[0].rsplit_once(':').expect("host:port").0;
-        let address = format!("{host}:{}", free_port());
-        let dir = self.node_dir(&address);
-        (address, dir)
-    }
-
-    /// Writes the configuration of the node in `from` for a node in `to`; the directory's name is the port.
-    fn write_conf(&self, from: &Path, to: &Path) {
-        let conf = std::fs::read_to_string(from.join("conf")).expect("conf");
-        let port = to.file_name().expect("a name").to_str().expect("UTF-8");
-        let moved = conf.lines().map(|line| match line.split_once(' ') {
-            Some(("port", _)) => format!("port {port}\n"),
-            Some(("cluster-port", _)) => format!("cluster-port {}\n", free_port()),
-            _ => format!("{line}\n"),
-        });
-        std::fs::write(to.join("conf"), moved.collect::<String>()).expect("conf");
     }
 
     /// Sends CLUSTER MEET, so that the first node learns of this one.
@@ -481,14 +402,14 @@ impl Drop for Cluster {
 /// A server that is not in cluster mode.
 pub struct Standalone {
     child: Child,
-    /// Where it listens.
+    /// The listen address.
     pub address: String,
     /// Temporary directory, if it was created for this server.
     dir: Option<TempDir>,
 }
 
 impl Standalone {
-    /// Starts it and waits until it replies.
+    /// Starts a server and waits until it replies.
     pub fn start() -> Self {
         let dir = TempDir::with_prefix("rce-standalone-").expect("temporary directory");
         let mut this = Self::start_in(dir.path(), &[]);
@@ -496,15 +417,16 @@ impl Standalone {
         this
     }
 
-    /// Starts it with the append-only files in `dir`.
+    /// Starts a server with the append-only files in `dir`.
     pub fn with_files(dir: &Path) -> Self {
         Self::start_in(dir, &["--appendonly", "yes"])
     }
 
-    /// Starts it with a copy of the RDB file in `dir`.
+    /// Starts a server with a copy of the RDB file in `dir`.
     pub fn with_copy_of(dir: &Path) -> Self {
         let copy = TempDir::with_prefix("rce-standalone-").expect("temporary directory");
         std::fs::copy(dir.join("dump.rdb"), copy.path().join("dump.rdb")).expect("the RDB file");
+
         let mut this = Self::start_in(copy.path(), &[]);
         this.dir = Some(copy);
         this
@@ -515,6 +437,7 @@ impl Standalone {
         let mut command = Command::new(server());
         command.args(["--port", &port, "--bind", "127.0.0.1", "--save", ""]).args(options).current_dir(dir);
         let child = command.stdout(Stdio::null()).spawn().expect("server");
+
         let this = Self { child, address: format!("127.0.0.1:{port}"), dir: None };
         await_that("the standalone server replies", || cli(&this.address, None, &["PING"]) == "PONG");
         this
@@ -539,7 +462,8 @@ pub fn id(cluster: &Cluster, node: &str) -> String {
 
 /// Kills a child process and waits for its end.
 pub fn end(child: &mut Child) {
-    if child.kill().and_then(|()| child.wait()).is_err() {
+    let ended = child.kill().and_then(|()| child.wait());
+    if ended.is_err() {
         eprintln!("process {} may still run", child.id());
     }
 }

@@ -35,11 +35,14 @@ static CASES: LazyLock<Vec<Case>> = LazyLock::new(|| {
             cases.push(Case { state: state.clone(), name, replies, snapshot, files });
         }
     }
+
     assert_eq!(cases.len(), 2316, "nodes recorded");
     cases
 });
 
 /// Calls `look` with every recorded node.
-pub(crate) fn for_every_node(look: impl FnMut(&Case)) {
-    CASES.iter().for_each(look);
+pub(crate) fn for_every_node(mut look: impl FnMut(&Case)) {
+    for case in CASES.iter() {
+        look(case);
+    }
 }

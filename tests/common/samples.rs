@@ -17,11 +17,13 @@ impl Samples {
     pub fn parse(text: &str) -> Result<Self, String> {
         let mut this = Self { samples: BTreeMap::new(), types: BTreeMap::new() };
         let mut helped = BTreeSet::new();
+
         for (at, line) in text.lines().enumerate() {
             let fail = |why: &str| Err(format!("line {}: {why}: {line}", at + 1));
             if let Some(rest) = line.strip_prefix("# HELP ") {
                 let Some((name, _)) = rest.split_once(' ') else { return fail("HELP without text") };
-                if !helped.insert(name.to_owned()) {
+                let is_first = helped.insert(name.to_owned());
+                if !is_first {
                     return fail("second HELP");
                 }
             } else if let Some(rest) = line.strip_prefix("# TYPE ") {
@@ -29,7 +31,8 @@ impl Samples {
                 if !["counter", "gauge", "histogram", "summary", "untyped"].contains(&kind) {
                     return fail("unknown type");
                 }
-                if this.types.insert(name.to_owned(), kind.to_owned()).is_some() {
+                let earlier_type = this.types.insert(name.to_owned(), kind.to_owned());
+                if earlier_type.is_some() {
                     return fail("second TYPE");
                 }
             } else if line.starts_with('#') || line.is_empty() {
@@ -41,10 +44,13 @@ impl Samples {
                 }
                 match this.samples.get_mut(name) {
                     Some(series) => series.push((labels, value)),
-                    None => drop(this.samples.insert(name.to_owned(), vec![(labels, value)])),
+                    None => {
+                        this.samples.insert(name.to_owned(), vec![(labels, value)]);
+                    }
                 }
             }
         }
+
         for (name, series) in &this.samples {
             let mut labels: Vec<&Labels> = series.iter().map(|(labels, _)| labels).collect();
             labels.sort_unstable();
@@ -52,6 +58,7 @@ impl Samples {
                 return Err(format!("two samples of one series: {name} {:?}", pair[0]));
             }
         }
+
         if text.ends_with('\n') { Ok(this) } else { Err("no newline at the end".into()) }
     }
 
@@ -118,10 +125,11 @@ impl Samples {
     }
 }
 
-/// `name{label="value",…} number`
+/// Parses a line such as `name{label="value",…} number`.
 fn sample(line: &str) -> Option<(&str, Labels, f64)> {
     let end = line.find(['{', ' '])?;
     let (name, mut rest) = line.split_at_checked(end)?;
+
     let mut labels = Labels::new();
     if let Some(inner) = rest.strip_prefix('{') {
         rest = inner;
@@ -130,14 +138,17 @@ fn sample(line: &str) -> Option<(&str, Labels, f64)> {
                 rest = after;
                 break;
             }
+
             let (label, after) = rest.split_once("=\"")?;
             let (value, after) = quoted(after)?;
-            if !is_name(label) || labels.insert(label.to_owned(), value).is_some() {
+            let earlier_value = labels.insert(label.to_owned(), value);
+            if !is_name(label) || earlier_value.is_some() {
                 return None;
             }
             rest = after.strip_prefix(',').unwrap_or(after);
         }
     }
+
     let value = rest.strip_prefix(' ')?.parse().ok()?;
     is_name(name).then_some((name, labels, value))
 }
@@ -154,6 +165,7 @@ fn quoted(text: &str) -> Option<(String, &str)> {
     if !value.contains('\\') {
         return Some((value.to_owned(), rest));
     }
+
     let mut value = String::new();
     let mut chars = text.chars();
     loop {
@@ -173,12 +185,15 @@ fn quoted(text: &str) -> Option<(String, &str)> {
 fn parses_samples_labels_and_types() {
     let text =
         "# HELP a_b what it is\n# TYPE a_b gauge\na_b{x=\"1\",y=\"a\\\"\\\\\\n,}\"} 2.5\na_b{x=\"2\"} +Inf\n";
+
     let samples = Samples::parse(text).expect("a valid exposition");
+
     assert_eq!(samples.value("a_b", &[("x", "1")]), 2.5);
     assert_eq!(samples.label("a_b", &[("x", "1")], "y"), "a\"\\\n,}");
     assert_eq!(samples.find("a_b", &[("x", "3")]), None);
     assert_eq!(samples.sum("a_b", &[]), f64::INFINITY);
-    assert_eq!((samples.series(), samples.kind("a_b")), (2, Some("gauge")));
+    assert_eq!(samples.series(), 2);
+    assert_eq!(samples.kind("a_b"), Some("gauge"));
 }
 
 #[test]

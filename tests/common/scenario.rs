@@ -57,8 +57,10 @@ pub(crate) struct Analyzer {
     shifted_polls: shifted_polls::ShiftedPolls,
     unnamed_impact: named_impact::UnnamedImpact,
     metrics: true_metrics::MetricJudge,
-    /// The history of the same cluster with hostile names, and its number of polls.
-    hostile: (History, usize),
+    /// The history of the same cluster with hostile names.
+    hostile_history: History,
+    /// Number of polls of a simulated cluster so far.
+    simulated_polls: usize,
 }
 
 type SnapshotChange = Box<dyn Fn(&mut NodeSnapshot)>;
@@ -87,18 +89,23 @@ impl Analyzer {
             shifted_polls: Default::default(),
             unnamed_impact: Default::default(),
             metrics: Default::default(),
-            hostile: Default::default(),
+            hostile_history: History::default(),
+            simulated_polls: 0,
         }
     }
 
     /// Polls a simulated cluster.
     pub(crate) fn poll(&mut self, cluster: &Cluster) -> CheckedPoll {
-        let (mut history, polls) = std::mem::take(&mut self.hostile);
-        if polls < HOSTILE_POLLS && self.seeds.is_none() {
+        if self.simulated_polls < HOSTILE_POLLS && self.seeds.is_none() {
             let replies = cluster.clone().with_hostile_names(hostile_names::HOSTILE).replies();
-            hostile_names::assert_names_stay_text(&self.analyze(&replies, &|_| (), &mut history));
+            let mut history = std::mem::take(&mut self.hostile_history);
+            let result = self.analyze(&replies, &|_| (), &mut history);
+            self.hostile_history = history;
+
+            hostile_names::assert_names_stay_text(&result);
         }
-        self.hostile = (history, polls + 1);
+        self.simulated_polls += 1;
+
         self.replies(&cluster.replies())
     }
 
@@ -107,22 +114,30 @@ impl Analyzer {
         self.poll_with(replies, &|_| ())
     }
 
-    /// The same, with a change to each snapshot of this poll.
+    /// Polls with recorded replies, and applies a change to each snapshot of this poll.
     pub(crate) fn poll_with(
         &mut self,
         replies: &[Replies],
         change: &dyn Fn(&mut NodeSnapshot),
     ) -> CheckedPoll {
-        let (mut history, mut replay) = (std::mem::take(&mut self.history), std::mem::take(&mut self.replay));
-        let (before, mut missed_polls) = (history.clone(), std::mem::take(&mut self.missed_polls));
+        let mut history = std::mem::take(&mut self.history);
+        let before = history.clone();
         let result = self.analyze(replies, change, &mut history);
+
+        let mut missed_polls = std::mem::take(&mut self.missed_polls);
         missed_polls
             .compare(&result, &before, replies, |replies, other| self.analyze(replies, change, other));
+        self.missed_polls = missed_polls;
+
         let mut shifted = std::mem::take(&mut self.shifted_polls);
         shifted.compare(&result, &before, replies, |replies, other| self.analyze(replies, change, other));
         self.shifted_polls = shifted;
+
+        let mut replay = std::mem::take(&mut self.replay);
         replay.compare(&result, &history, |late| self.analyze(replies, change, late));
-        (self.history, self.replay, self.missed_polls) = (history, replay, missed_polls);
+        self.replay = replay;
+        self.history = history;
+
         assert_no_plural_after_one(&result);
         assert_causes_exist(&result);
         headlines::assert_headlines_follow_the_rules(&result);
@@ -134,14 +149,19 @@ impl Analyzer {
     /// Continues as an exporter that starts at this time with the state file of this one.
     pub(crate) fn restart(&mut self, now: MonotonicTime) {
         self.history = replay::restart(&self.history, now).expect("a state");
-        (self.replay, self.missed_polls, self.shifted_polls, self.unnamed_impact, self.metrics) =
-            Default::default();
+
+        self.replay = Default::default();
+        self.missed_polls = Default::default();
+        self.shifted_polls = Default::default();
+        self.unnamed_impact = Default::default();
+        self.metrics = Default::default();
     }
 
     pub(crate) fn analyze_without_replays(&mut self, replies: &[Replies]) -> PollResult {
         let mut history = std::mem::take(&mut self.history);
         let result = self.analyze(replies, &|_| (), &mut history);
         self.history = history;
+
         headlines::assert_headlines_follow_the_rules(&result);
         self.unnamed_impact.add_poll(&result);
         self.metrics.add_poll(&result);
@@ -158,9 +178,12 @@ impl Analyzer {
         let History { parse_cache, last_view, .. } = history;
         let mut nodes = poll_result::parse_all_nodes(replies, parse_cache, last_view.as_deref());
         for node in nodes.iter_mut().map(Arc::make_mut) {
-            self.add_to_snapshot.iter().for_each(|add| add(node));
+            if let Some(add_to_snapshot) = &self.add_to_snapshot {
+                add_to_snapshot(node);
+            }
             change(node);
         }
+
         let snapshots = poll_result::Snapshots {
             nodes,
             seeds: self.seeds.clone(),
@@ -172,12 +195,12 @@ impl Analyzer {
             ..Default::default()
         };
         let result = poll_result::analyze_snapshots(&self.setup, snapshots, history);
+
         for id in &result.history.write_pauses.to_list {
-            history.add_blocked_clients(
-                *id,
-                self.client_list.clone().map(|list| parse_blocked_clients(list.as_bytes())),
-            );
+            let clients = self.client_list.clone().map(|list| parse_blocked_clients(list.as_bytes()));
+            history.add_blocked_clients(*id, clients);
         }
+
         steps::assert_steps_can_be_followed(&result);
         result
     }
@@ -209,6 +232,7 @@ impl CheckedPoll {
     /// tried.
     pub(crate) fn firing(&self) -> Vec<&'static str> {
         steps::assert_steps_can_be_followed(&self.0);
+
         let mut lines = Vec::new();
         for check_result in &self.0.check_results {
             for finding in check_result.state.findings() {
@@ -216,28 +240,31 @@ impl CheckedPoll {
                 lines.extend(steps.into_iter().flat_map(|step| step.commands).map(|command| command.line));
             }
         }
+
         self.assert_no_command_can_hang(&lines);
         for command in lines.iter().flat_map(|line| line.split(['|', '&', ')'])).map(remove_time_limit) {
             let is_known = HARMLESS.iter().chain(CHANGING).any(|words| command.contains(words));
-            // At the end of a pipeline it reads its commands from the part before.
-            let reads_commands = command.starts_with("redis-cli -h") && command.split(' ').count() <= 6
-                || command.contains(" -n ");
+            // At the end of a pipeline, `redis-cli` reads its commands from the part before.
+            let has_only_address = command.starts_with("redis-cli -h") && command.split(' ').count() <= 6;
+            let reads_commands = has_only_address || command.contains(" -n ");
             assert!(
                 is_known || reads_commands || !command.starts_with("redis-cli"),
                 "not in the lists of commands.rs: {command}"
             );
         }
-        let firing = self.0.check_results.iter().filter(|j| !j.state.findings().is_empty());
+
+        let firing = self.0.check_results.iter().filter(|result| !result.state.findings().is_empty());
         firing.map(|check_result| check_result.check.code).collect()
     }
 
     /// Fails if a command without a time limit goes to a node that does not reply, or to all nodes.
     fn assert_no_command_can_hang(&self, lines: &[String]) {
         let unlimited = Vec::from_iter(lines.iter().filter(|line| !line.contains("timeout ")));
-        assert!(
-            unlimited.iter().all(|line| !line.contains(" --cluster ") && !line.contains("until ")),
-            "{unlimited:#?}"
-        );
+        for line in &unlimited {
+            assert!(!line.contains(" --cluster "), "{unlimited:#?}");
+            assert!(!line.contains("until "), "{unlimited:#?}");
+        }
+
         let silent =
             self.0.view.members.iter().filter(|node| node.snapshot.is_some() && node.info().is_none());
         for node in silent.filter(|node| node.query_error().is_some_and(|error| error.kind() == "timeout")) {
@@ -246,7 +273,7 @@ impl CheckedPoll {
         }
     }
 
-    /// Those of these codes that fire.
+    /// The codes among `codes` whose checks fire.
     #[must_use]
     pub(crate) fn firing_of(&self, codes: &[&str]) -> Vec<&'static str> {
         self.firing().into_iter().filter(|code| codes.contains(code)).collect()
@@ -275,14 +302,13 @@ impl CheckedPoll {
         let causes = advice::Causes::new(&self.0.check_results, &self.0.view);
         let result =
             self.0.check_results.iter().find(|result| result.check.code == code).expect("the check exists");
-        match causes.find_replacement(result, self.finding(code)) {
-            Some(cause) => vec![format!("See {}", cause.check.code)],
-            None => causes
-                .find_safe_steps(result, self.finding(code))
-                .into_iter()
-                .map(|it| it.step.text)
-                .collect(),
+        let finding = self.finding(code);
+
+        if let Some(cause) = causes.find_replacement(result, finding) {
+            return vec![format!("See {}", cause.check.code)];
         }
+
+        causes.find_safe_steps(result, finding).into_iter().map(|marked| marked.step.text).collect()
     }
 
     /// The commands that pages show in the steps for the one finding of a check.
@@ -296,8 +322,11 @@ impl CheckedPoll {
     /// Fails unless the steps that are shown for a check begin with these words, in this order.
     pub(crate) fn assert_steps(&self, code: &str, beginnings: &[&str]) {
         let steps = self.shown_steps(code);
-        let are_expected = steps.iter().zip(beginnings).all(|(step, words)| step.starts_with(words));
-        assert!(are_expected && steps.len() == beginnings.len(), "{code}: {steps:#?}");
+
+        assert_eq!(steps.len(), beginnings.len(), "{code}: {steps:#?}");
+        for (step, words) in steps.iter().zip(beginnings) {
+            assert!(step.starts_with(words), "{code}: {steps:#?}");
+        }
     }
 
     #[must_use]
@@ -349,18 +378,27 @@ fn assert_no_plural_after_one(result: &PollResult) {
             assert_singular_after_one(why);
         }
     }
+
     for finding in findings {
         assert_singular_after_one(&finding.summary);
-        finding.evidence.iter().for_each(|(_, value)| assert_no_plural_in_evidence(value));
+        for (_, value) in &finding.evidence {
+            assert_no_plural_in_evidence(value);
+        }
     }
 }
 
 fn assert_no_plural_in_evidence(value: &EvidenceValue) {
     match value {
         EvidenceValue::Text(text) => assert_singular_after_one(text),
-        EvidenceValue::List(values) => values.iter().for_each(assert_no_plural_in_evidence),
+        EvidenceValue::List(values) => {
+            for value in values {
+                assert_no_plural_in_evidence(value);
+            }
+        }
         EvidenceValue::Map(entries) => {
-            entries.iter().for_each(|(_, value)| assert_no_plural_in_evidence(value));
+            for (_, value) in entries {
+                assert_no_plural_in_evidence(value);
+            }
         }
         _ => {}
     }

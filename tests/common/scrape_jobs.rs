@@ -9,8 +9,10 @@ pub(crate) fn export_jobs(choice: &str, targets: &[&str]) -> Vec<Value> {
     let dir = tempfile::tempdir().unwrap();
     let program = env!("CARGO_BIN_EXE_redis-cluster-exporter");
     run(program, &["export", dir.path().to_str().unwrap(), "--scrape", choice]);
+
     let text = std::fs::read_to_string(dir.path().join("prometheus.yml")).unwrap();
     let config: Value = serde_saphyr::from_str(&text).unwrap();
+
     let mut jobs = config["scrape_configs"].as_array().unwrap().clone();
     for job in &mut jobs {
         job["static_configs"][0]["targets"] = targets.into();

@@ -71,7 +71,7 @@ struct Node {
     offset: u64,
     link: Link,
     late: Duration,
-    /// Difference of its clock to the exporter's.
+    /// How far the clock of the node is ahead of the exporter's.
     ahead: Duration,
     set_back: Duration,
     open: Vec<(u16, SlotDirection, String)>,
@@ -82,7 +82,7 @@ struct Node {
     users: Vec<String>,
     refused: BTreeMap<CommandId, String>,
     key_counts: BTreeMap<u16, u64>,
-    /// Names of nodes that are missing in its node table.
+    /// Names of the nodes that are missing in the node table of this node.
     unknown: BTreeSet<String>,
 }
 
@@ -93,7 +93,7 @@ pub(crate) enum Link {
     Down {
         seconds: u64,
     },
-    /// It has not been up since the replica was started or demoted.
+    /// The link has not been up since the replica was started or demoted.
     NeverUp,
     Syncing,
 }
@@ -121,15 +121,19 @@ pub(crate) struct Cluster {
 
 /// Derives a node id from a name. The same in every run; another seed gives another id.
 fn node_id(name: &str, seed: u64) -> NodeId {
-    let mut state = name
-        .bytes()
-        .fold(seed ^ 0xcbf2_9ce4_8422_2325, |h, b| (h ^ u64::from(b)).wrapping_mul(0x100_0000_01b3));
+    // FNV-1a hashes the name, and a step like that of SplitMix64 stretches the hash.
+    let mut state = seed ^ 0xcbf2_9ce4_8422_2325;
+    for byte in name.bytes() {
+        state = (state ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3);
+    }
+
     let mut text = String::new();
     while text.len() < 40 {
         state = state.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mixed = (state ^ (state >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
         text.push_str(&format!("{:016x}", mixed ^ (mixed >> 27)));
     }
+
     NodeId::parse(&text.as_bytes()[..40]).unwrap()
 }
 
@@ -144,18 +148,21 @@ impl Cluster {
             rows: BTreeMap::new(),
             told: BTreeMap::new(),
         };
+
         let bound = |number: u16| (u32::from(number) * u32::from(SLOT_COUNT) / u32::from(primaries)) as u16;
         for number in 1..=primaries {
             let primary = format!("m{number}");
             cluster.insert(&primary, None, u64::from(number));
             cluster.row(&primary).slots.insert_range(bound(number - 1), bound(number) - 1);
         }
+
         for number in 1..=primaries {
             for copy in 1..=replicas {
                 let name = if replicas == 1 { format!("r{number}") } else { format!("r{number}_{copy}") };
                 cluster.insert(&name, Some(format!("m{number}")), u64::from(number));
             }
         }
+
         cluster
     }
 
@@ -163,6 +170,7 @@ impl Cluster {
         let number = self.nodes.len();
         let address = Address::new(&format!("10.0.{}.{}", number / 250, number % 250 + 1), 6379);
         let shard = primary.clone().unwrap_or_else(|| name.to_owned());
+
         let node = Node {
             id: node_id(name, 0),
             address: address.clone(),
@@ -183,6 +191,7 @@ impl Cluster {
             key_counts: BTreeMap::new(),
             unknown: BTreeSet::new(),
         };
+
         let row = Row {
             address: Some(address),
             hostname: None,
@@ -196,6 +205,7 @@ impl Cluster {
             handshake: false,
             nofailover: false,
         };
+
         self.nodes.insert(name.to_owned(), node);
         self.rows.insert(name.to_owned(), row);
     }
@@ -255,7 +265,8 @@ impl Cluster {
     pub(crate) fn told(mut self, viewer: &str, name: &str, change: impl FnOnce(&mut Row)) -> Self {
         self.node(viewer);
         let shared = self.row(name).clone();
-        change(self.told.entry(viewer.to_owned()).or_default().entry(name.to_owned()).or_insert(shared));
+        let own_rows = self.told.entry(viewer.to_owned()).or_default();
+        change(own_rows.entry(name.to_owned()).or_insert(shared));
         self
     }
 
@@ -281,13 +292,15 @@ impl Cluster {
         let mut renamed = self.clone().renamed(seed);
         let mut ids: Vec<_> = renamed.nodes.values().map(|node| node.id).collect();
         ids.sort_unstable();
+
         for (name, node) in &mut renamed.nodes {
-            node.id = ids[self.nodes.values().filter(|other| other.id < self.nodes[name].id).count()];
+            let rank = self.nodes.values().filter(|other| other.id < self.nodes[name].id).count();
+            node.id = ids[rank];
         }
         renamed
     }
 
-    /// The time of its poll.
+    /// The time of the poll.
     pub(crate) fn time(&self) -> MonotonicTime {
         self.at
     }
@@ -296,6 +309,7 @@ impl Cluster {
     pub(crate) fn with_hostile_names(mut self, text: &str) -> Self {
         let rename =
             |address: &mut Address| *address = Address::new(&format!("{text}{}", address.host), address.port);
+
         for node in self.nodes.values_mut() {
             rename(&mut node.address);
             for name in
@@ -307,6 +321,7 @@ impl Cluster {
                 }
             }
         }
+
         for row in self.rows.values_mut().chain(self.told.values_mut().flat_map(|told| told.values_mut())) {
             if let Some(address) = &mut row.address {
                 rename(address);
@@ -315,6 +330,7 @@ impl Cluster {
                 name.insert_str(0, text);
             }
         }
+
         self
     }
 
@@ -324,14 +340,17 @@ impl Cluster {
             let tail = address.host.strip_prefix("10.0").unwrap_or(&address.host).to_owned();
             *address = Address::new(&format!("10.{}{tail}", seed % 255 + 1), address.port);
         };
+
         for (name, node) in &mut self.nodes {
             node.id = node_id(name, seed);
             moved(&mut node.address);
         }
+
         let told = self.told.values_mut().flat_map(|told| told.values_mut());
         for address in self.rows.values_mut().chain(told).filter_map(|row| row.address.as_mut()) {
             moved(address);
         }
+
         self
     }
 }

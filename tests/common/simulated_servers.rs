@@ -43,13 +43,13 @@ impl Shape {
 /// How the replies of one node deviate from those of a healthy one. Other nodes are given by their number in the cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Deviation {
-    /// Not at all.
+    /// The node is healthy.
     None,
-    /// Flags that node PFAIL. Its CLUSTER INFO shows this for a primary, not for a replica.
+    /// Flags that node PFAIL. CLUSTER INFO shows this for a primary, not for a replica.
     Suspects(usize),
-    /// Its node table lacks that node. Its CLUSTER INFO shows this.
+    /// The node table lacks that node. CLUSTER INFO shows this.
     Forgets(usize),
-    /// Its node table has the previous epoch of that primary. Its CLUSTER INFO does not show this.
+    /// The node table has the previous epoch of that primary. CLUSTER INFO does not show this.
     Outdated(usize),
     /// A replica that claims its primary's slots. INFO shows this, CLUSTER INFO does not.
     Promoted,
@@ -83,7 +83,7 @@ pub(crate) struct Fleet {
 
 /// A simulated node.
 struct Node {
-    /// Number in its cluster.
+    /// Number of the node in its cluster.
     number: usize,
     layout: Arc<Layout>,
     /// Number in all clusters. The load of a node depends on it, so that no two are equal.
@@ -103,18 +103,25 @@ impl Fleet {
         let listen = |place: usize| TcpListener::bind((address(place), port));
         let listeners = (0..shape.clusters * shape.nodes()).map(listen).collect::<Result<Vec<_>>>()?;
         let addresses = listeners.iter().map(TcpListener::local_addr).collect::<Result<Vec<_>>>()?;
+
         let started = now();
         let mut nodes = Vec::with_capacity(addresses.len());
         for addresses in addresses.chunks(shape.nodes()) {
             let layout = Arc::new(Layout::new(shape, addresses.to_vec(), started));
             let table = Arc::new(Table::of(&layout, 0, Deviation::None));
             for number in 0..shape.nodes() {
-                let shown = Mutex::new((Deviation::None, Arc::clone(&table)));
-                let (layout, heard) = (Arc::clone(&layout), Mutex::default());
-                let (place, has_application) = (nodes.len(), AtomicBool::new(false));
-                nodes.push(Arc::new(Node { number, layout, place, shown, heard, has_application }));
+                let node = Node {
+                    number,
+                    layout: Arc::clone(&layout),
+                    place: nodes.len(),
+                    shown: Mutex::new((Deviation::None, Arc::clone(&table))),
+                    heard: Mutex::default(),
+                    has_application: AtomicBool::new(false),
+                };
+                nodes.push(Arc::new(node));
             }
         }
+
         let (stop, stopped) = oneshot::channel();
         let served: Vec<_> = listeners.into_iter().zip(nodes.iter().cloned()).collect();
         let thread = std::thread::spawn(move || serve::until(stopped, served));
@@ -141,7 +148,9 @@ impl Fleet {
 
     /// Lets all nodes report the traffic of a grown application: 60 commands, of which a few fail all the time.
     pub(crate) fn add_application(&self) {
-        self.nodes.iter().for_each(|node| node.has_application.store(true, Ordering::Relaxed));
+        for node in &self.nodes {
+            node.has_application.store(true, Ordering::Relaxed);
+        }
     }
 
     /// Requests to a node since the start.
@@ -152,7 +161,9 @@ impl Fleet {
     /// Requests to all nodes since the start.
     pub(crate) fn heard_by_all(&self) -> RequestCounts {
         let mut sum = RequestCounts::default();
-        self.nodes.iter().for_each(|node| sum.add(*node.heard.lock().unwrap()));
+        for node in &self.nodes {
+            sum.add(*node.heard.lock().unwrap());
+        }
         sum
     }
 }
@@ -177,10 +188,9 @@ impl Drop for Fleet {
     fn drop(&mut self) {
         let Some((stop, thread)) = self.server.take() else { return };
         drop(stop);
-        assert!(
-            thread.join().is_ok() || std::thread::panicking(),
-            "the thread of the simulated servers panicked"
-        );
+
+        let ended = thread.join();
+        assert!(ended.is_ok() || std::thread::panicking(), "the thread of the simulated servers panicked");
     }
 }
 

@@ -45,7 +45,7 @@ impl StateDirectory {
         names
     }
 
-    /// Starts an exporter that uses it.
+    /// Starts an exporter that uses this directory.
     pub(crate) fn start(&self, seed: &str) -> Exporter {
         Exporter::start(&["--storage.path", self.path(), seed])
     }
@@ -60,6 +60,7 @@ pub(crate) fn await_count(exporter: &Exporter, counter: &str, count: u32) -> Sam
 pub(crate) fn stop(mut exporter: Exporter) -> String {
     exporter.signal("TERM");
     await_that("the exporter ends", || !exporter.lives());
+
     let log = exporter.log();
     assert_eq!(count_messages(&log, "stopped"), 1, "{log}");
     log
@@ -73,13 +74,8 @@ pub(crate) fn count_messages(log: &str, event: &str) -> usize {
 /// The events of a cluster, oldest first.
 pub(crate) fn read_events(exporter: &Exporter, cluster: &str) -> Vec<Value> {
     let body = exporter.get(&format!("/api/v1/clusters/{cluster}/events"), "").unwrap().body;
-    serde_json::from_str::<Value>(&body).unwrap()["events"]
-        .as_array()
-        .unwrap()
-        .iter()
-        .rev()
-        .cloned()
-        .collect()
+    let json: Value = serde_json::from_str(&body).unwrap();
+    json["events"].as_array().unwrap().iter().rev().cloned().collect()
 }
 
 /// Writes 1000 keys to the first primary.

@@ -26,21 +26,24 @@ impl Relay {
     /// Forwards connections from a listening socket to an address.
     pub fn new(listener: TcpListener, to: &str) -> Self {
         let address = listener.local_addr().expect("address").to_string();
-        let (counts, to) = (Arc::<Counts>::default(), Arc::new(Mutex::new(to.to_owned())));
-        let (shared, now_to) = (Arc::clone(&counts), Arc::clone(&to));
+        let counts = Arc::<Counts>::default();
+        let to = Arc::new(Mutex::new(to.to_owned()));
+
+        let shared = Arc::clone(&counts);
+        let now_to = Arc::clone(&to);
         let acceptor = spawn(move || {
             for client in listener.incoming() {
                 if shared.end.load(Ordering::SeqCst) {
                     return;
                 }
-                let (Ok(client), Ok(server)) =
-                    (client, TcpStream::connect(&*now_to.lock().expect("no panic")))
-                else {
-                    continue;
-                };
+
+                let server = TcpStream::connect(&*now_to.lock().expect("no panic"));
+                let Ok(client) = client else { continue };
+                let Ok(server) = server else { continue };
                 join(client, server, Arc::clone(&shared));
             }
         });
+
         Self { address, to, counts, acceptor: Some(acceptor) }
     }
 
@@ -63,8 +66,9 @@ impl Relay {
 fn join(client: TcpStream, server: TcpStream, counts: Arc<Counts>) {
     counts.taken.fetch_add(1, Ordering::SeqCst);
     counts.open.fetch_add(1, Ordering::SeqCst);
-    let (client_too, server_too) =
-        (client.try_clone().expect("a second handle"), server.try_clone().expect("a second handle"));
+
+    let client_too = client.try_clone().expect("a second handle");
+    let server_too = server.try_clone().expect("a second handle");
     spawn(move || {
         let back = spawn(move || forward(server_too, client_too));
         forward(client, server);

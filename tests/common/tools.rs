@@ -13,8 +13,8 @@ pub(crate) fn program_name(variable: &str, installed: &str) -> String {
     std::env::var(variable).unwrap_or_else(|_| installed.to_owned())
 }
 
-/// The same for a program that `scripts/setup` installs below the target directory: that one goes before another version in
-/// `PATH`.
+/// Like [`program_name`], for a program that `scripts/setup` installs below the target directory. That copy goes before another
+/// version in `PATH`.
 pub(crate) fn tool(variable: &str, name: &str) -> String {
     let own = Path::new(env!("CARGO_TARGET_TMPDIR")).with_file_name("tools/bin").join(name);
     let installed = if own.exists() { own.to_str().unwrap() } else { name };
@@ -58,12 +58,14 @@ pub(crate) fn run(program: &str, words: &[&str]) -> String {
 
 /// Paths of all files below a directory, relative to the crate.
 pub(crate) fn files(dir: &str) -> Vec<String> {
-    let (crate_dir, mut found) = (Path::new(env!("CARGO_MANIFEST_DIR")), Vec::new());
+    let crate_dir = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let mut found = Vec::new();
     for entry in fs::read_dir(crate_dir.join(dir)).unwrap_or_else(|error| panic!("{dir}: {error}")) {
         let name = entry.unwrap().file_name().into_string().unwrap();
         let path = format!("{dir}/{name}");
         if crate_dir.join(&path).is_dir() { found.extend(files(&path)) } else { found.push(path) }
     }
+
     found.sort();
     found
 }

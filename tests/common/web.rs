@@ -115,14 +115,17 @@ fn launch(
     let (results, published): (Vec<_>, Vec<_>) = names.iter().map(|name| served_cluster(name)).unzip();
     let clusters: Clusters = Arc::new(ArcSwap::from_pointee(published));
     let exporter = Arc::new(ExporterMetrics::new(names.iter().map(|&name| name.into()), now()));
+
     let (reload, reloads) = mpsc::channel(1);
     let app = AppState::new(Arc::clone(&clusters), Arc::clone(&exporter), lifecycle.then_some(reload));
     let app = app.with_access_control(access);
+
     let (stop, stopped) = oneshot::channel::<()>();
     let listeners = listeners.into_iter().map(Arc::new).collect();
     let done = tokio::spawn(http::serve(listeners, Arc::new(app), limits, async {
         stopped.await.unwrap();
     }));
+
     Server { address, clusters, exporter, results, reloads, stop: Some(stop), done }
 }
 
@@ -154,6 +157,7 @@ impl Answer {
 pub(crate) async fn send(address: SocketAddr, request: &str) -> Answer {
     let mut stream = TcpStream::connect(address).await.unwrap();
     stream.write_all(request.as_bytes()).await.unwrap();
+
     let mut bytes = Vec::new();
     timeout(HANGS, stream.read_to_end(&mut bytes)).await.expect("a response").unwrap();
     answer(&bytes)

@@ -13,6 +13,7 @@ pub fn bulk(text: &str) -> Reply {
 
 pub fn healthy() -> CannedReplies {
     let settings = ["cluster-node-timeout", "15000", "maxmemory", "0", "appendonly", "no"];
+
     [
         ("INFO", bulk(include_str!("../fake/info.txt"))),
         ("INFO COMMANDSTATS", bulk("# Commandstats\r\ncmdstat_ping:calls=1,usec=1,usec_per_call=1.00\r\n")),
@@ -32,12 +33,13 @@ pub fn healthy() -> CannedReplies {
     .into()
 }
 
-/// The reply to a command: that to the longest known prefix of it, or an error.
+/// The reply to the longest known prefix of a command, or an error.
 pub fn answer(answers: &CannedReplies, words: &[String]) -> Reply {
     let upper: Vec<String> = words.iter().map(|word| word.to_uppercase()).collect();
     if upper[0] == "PING" && !answers.contains_key("PING") {
         return words.get(1).map_or_else(|| Reply::Status("PONG".into()), |word| bulk(word));
     }
+
     for length in (1..=upper.len()).rev() {
         let Some(reply) = answers.get(&upper[..length].join(" ")) else { continue };
         return if upper.starts_with(&["CONFIG".into(), "GET".into()]) {
@@ -46,9 +48,11 @@ pub fn answer(answers: &CannedReplies, words: &[String]) -> Reply {
             reply.clone()
         };
     }
+
     if answers.keys().any(|command| command.starts_with(&format!("{} ", upper[0]))) {
-        let (container, sub) = (&words[0], &words[1]);
-        return Reply::error(&format!("ERR unknown subcommand '{sub}'. Try {container} HELP."));
+        let container = &words[0];
+        let subcommand = &words[1];
+        return Reply::error(&format!("ERR unknown subcommand '{subcommand}'. Try {container} HELP."));
     }
     Reply::error(&format!("ERR unknown command '{}', with args beginning with: ", words[0]))
 }

@@ -1,5 +1,8 @@
 //! Reads requests in RESP2.
 
+/// The first byte of a TLS handshake.
+const TLS_HANDSHAKE: u8 = 0x16;
+
 /// Takes one request off the front of `buffer`; `None` while it is not complete.
 pub fn take_request(buffer: &mut Vec<u8>) -> Option<Vec<String>> {
     let (count, mut at) = take_header(buffer, 0, b'*')?;
@@ -10,6 +13,7 @@ pub fn take_request(buffer: &mut Vec<u8>) -> Option<Vec<String>> {
         words.push(String::from_utf8_lossy(word).into_owned());
         at = start + length + 2;
     }
+
     if buffer.len() < at {
         return None;
     }
@@ -19,7 +23,11 @@ pub fn take_request(buffer: &mut Vec<u8>) -> Option<Vec<String>> {
 
 fn take_header(buffer: &[u8], at: usize, kind: u8) -> Option<(usize, usize)> {
     // The first message of TLS never becomes a command, even if its random bytes contain a line end.
-    let line = buffer.get(at..).filter(|_| !buffer.starts_with(&[0x16]))?;
+    if buffer.starts_with(&[TLS_HANDSHAKE]) {
+        return None;
+    }
+
+    let line = buffer.get(at..)?;
     let end = line.windows(2).position(|pair| pair == b"\r\n")?;
     assert_eq!(line[0], kind, "a client sends arrays of bulk strings");
     let number = std::str::from_utf8(&line[1..end]).ok()?.parse().ok()?;

@@ -33,14 +33,19 @@ pub async fn serve(mut at: Listening, acceptor: Option<TlsAcceptor>, state: Shar
         if fault(&state) == Some(Fault::Refuse) {
             at = refuse(at, &state, &mut changes).await;
         }
+
         let wire = tokio::select! {
             wire = accept(&at) => wire,
             _ = changes.changed() => continue,
         };
+
         state.lock().unwrap().connections += 1;
-        let (acceptor, state, changes) = (acceptor.clone(), state.clone(), changes.clone());
+
+        let acceptor = acceptor.clone();
+        let state = state.clone();
+        let changes = changes.clone();
         clients.spawn(async move {
-            // Errors are for the test to find on the side of the client.
+            // The test sees an error of the connection on the side of the client.
             let _left = converse(wire, acceptor, state, changes).await;
         });
     }
@@ -54,6 +59,7 @@ fn fault(state: &Shared) -> Option<Fault> {
 async fn refuse(at: Listening, state: &Shared, changes: &mut Changes) -> Listening {
     let Listening::Tcp(listener, address) = at else { panic!("only a port can be closed and opened again") };
     drop(listener);
+
     while fault(state) == Some(Fault::Refuse) {
         changes.changed().await.unwrap();
     }
@@ -89,9 +95,11 @@ async fn converse(
         Some(Fault::Frozen) => return thaw(&state, &mut changes).await,
         _ => {}
     }
+
     if let Some(acceptor) = acceptor {
         wire = Box::new(acceptor.accept(wire).await?);
     }
+
     let mut admitted = state.lock().unwrap().password.is_none();
     // Large enough for a whole request, so that one write is one read.
     let mut buffer = Vec::with_capacity(1 << 16);
@@ -111,8 +119,10 @@ async fn converse(
         if got == 0 {
             return Ok(());
         }
+
         let (out, fault) = take_and_answer(&mut buffer, &mut admitted, &state);
-        if !send(&mut *wire, &out, fault).await? {
+        let stays_open = send(&mut *wire, &out, fault).await?;
+        if !stays_open {
             return Ok(());
         }
     }
@@ -120,7 +130,12 @@ async fn converse(
 
 /// Keeps the connection open and unread until the fault is over.
 async fn thaw(state: &Shared, changes: &mut Changes) -> io::Result<()> {
-    while fault(state) == Some(Fault::Frozen) && changes.changed().await.is_ok() {}
+    while fault(state) == Some(Fault::Frozen) {
+        let change = changes.changed().await;
+        if change.is_err() {
+            break;
+        }
+    }
     Ok(())
 }
 
@@ -128,23 +143,28 @@ async fn thaw(state: &Shared, changes: &mut Changes) -> io::Result<()> {
 fn take_and_answer(buffer: &mut Vec<u8>, admitted: &mut bool, state: &Shared) -> (Vec<u8>, Option<Fault>) {
     let mut state = state.lock().unwrap();
     state.reads += 1;
+
     let mut out = Vec::new();
-    let (mut answered, mut fault) = (0, state.fault);
+    let mut answered = 0;
+    let mut fault = state.fault;
     while let Some(words) = take_request(buffer) {
-        state.commands.push(words.join(" "));
+        let command = words.join(" ");
         match state.fault {
-            Some(Fault::HangAt(start)) if words.join(" ").starts_with(start) => fault = Some(Fault::Hang),
-            Some(Fault::CloseAt(start)) if words.join(" ").starts_with(start) => {
+            Some(Fault::HangAt(start)) if command.starts_with(start) => fault = Some(Fault::Hang),
+            Some(Fault::CloseAt(start)) if command.starts_with(start) => {
                 fault = Some(Fault::SilentClose);
             }
             _ => {}
         }
+        state.commands.push(command);
+
         if state.fault == Some(Fault::ExtraReply(answered)) {
             Reply::Array(Vec::new()).write_resp(&mut out);
         }
         reply_to(&words, admitted, &state).write_resp(&mut out);
         answered += 1;
     }
+
     (out, fault)
 }
 
@@ -154,6 +174,7 @@ fn reply_to(words: &[String], admitted: &mut bool, state: &State) -> Reply {
     if name == "AUTH" {
         return authenticate(words, admitted, state);
     }
+
     let begins = |start: &&str| command.starts_with(*start);
     let error = match state.fault {
         _ if !*admitted => "NOAUTH Authentication required.",
@@ -182,6 +203,7 @@ fn authenticate(words: &[String], admitted: &mut bool, state: &State) -> Reply {
             Are you sure your configuration is correct?",
         );
     };
+
     if state.fault != Some(Fault::WrongPass) && words.last() == Some(password) {
         *admitted = true;
         return Reply::Status("OK".into());
@@ -236,6 +258,7 @@ async fn send(wire: &mut dyn Wire, out: &[u8], fault: Option<Fault>) -> io::Resu
         }
         _ => wire.write_all(out).await?,
     }
+
     wire.flush().await?;
     Ok(true)
 }

@@ -1,4 +1,4 @@
-//! Gives the first operation of a list of steps to its own decision. A step must never print a call that `repair` refuses.
+//! Checks that `repair` would accept the first operation of a list of steps. A step must never print a call that `repair` refuses.
 
 use rce_cluster::shard::is_absent;
 use redis_cluster_exporter::advice::MarkedStep;
@@ -33,32 +33,35 @@ pub(crate) fn find_refusal(steps: &[MarkedStep], view: &ClusterView) -> Option<S
                     return Some(format!("{:?} is refused: {reason}", part.operation));
                 }
             }
+
             if !matches!(call.operation, Operation::Save(_) | Operation::Set(_)) {
                 return None;
             }
         }
+
         if changes_cluster(step, view) {
             return None;
         }
     }
+
     None
 }
 
-/// Whether a step lets the person choose the files of a replica. Its promotion is only for a replica that the person has started.
+/// Whether a step lets the person choose the files of a replica. The promotion in that step is only for a replica that the person
+/// has started.
 pub(crate) fn is_choice_of_copy(step: &MarkedStep) -> bool {
     step.procedures.last() == Some(&"choose-the-newer-copy")
 }
 
 fn changes_cluster(step: &MarkedStep, view: &ClusterView) -> bool {
-    let mut lines = step.step.commands.iter().map(|command| &command.line);
+    let commands = &step.step.commands;
+    let is_change = |line: &str| CHANGES.iter().any(|words| line.contains(words));
+
     match step.name_action() {
         Some("keep_stopped") => view.members.iter().any(|node| is_running(node) && node.flagged_by > 0),
         Some(action) => !LOOKS.contains(&action),
         // A step without a command leads to another finding, or asks to wait.
-        None => {
-            step.step.commands.is_empty()
-                || lines.any(|line| CHANGES.iter().any(|words| line.contains(words)))
-        }
+        None => commands.is_empty() || commands.iter().any(|command| is_change(&command.line)),
     }
 }
 
@@ -79,9 +82,12 @@ pub(crate) fn decide(operation: &Operation, view: &ClusterView) -> Result<(), St
         Ok(node) if !is_running(node) => Err(format!("{node} does not reply.")),
         _ => locate(name).map(drop),
     };
+
     match operation {
         Operation::Promote(it) => {
-            decide_promotion(it, find(&it.node)?, it.replaces.as_ref().map(find_absent).transpose()?, view)
+            let node = find(&it.node)?;
+            let replaces = it.replaces.as_ref().map(find_absent).transpose()?;
+            decide_promotion(it, node, replaces, view)
         }
         Operation::Hold(it) => {
             let target = locate(&it.node)?;
@@ -92,11 +98,11 @@ pub(crate) fn decide(operation: &Operation, view: &ClusterView) -> Result<(), St
         Operation::Release(it) => {
             check_release(view, &locate(&it.node)?).map_err(|refusal| refusal.to_string())
         }
-        // Without a receiver, it depends on the keys. In a cluster that was dissolved, it depends on one node.
+        // Without a receiver, the decision depends on the keys. In a cluster that was dissolved, it depends on one node.
         Operation::Assign(it) if it.to.is_none() || view.members.len() <= 1 => Ok(()),
         Operation::Assign(it) => {
-            let (to, from) =
-                (it.to.as_ref().map(find).transpose()?, it.from.as_ref().map(find_absent).transpose()?);
+            let to = it.to.as_ref().map(find).transpose()?;
+            let from = it.from.as_ref().map(find_absent).transpose()?;
             let request = assign::Request { slots: it.slots.clone(), to, from, is_gone: it.owner_is_gone };
             accept(view, assign::decide(view, &request, &count_keys(view)))
         }
@@ -108,31 +114,27 @@ pub(crate) fn decide(operation: &Operation, view: &ClusterView) -> Result<(), St
         Operation::Forget(it) => {
             let ids = Vec::from_iter(it.nodes.iter().filter_map(|name| find_absent(name).ok()));
             // The step is for a node that never becomes usable again.
-            if ids
-                .iter()
-                .filter_map(|id| view.member(*id))
-                .any(|node| node.is_loading() || (is_running(node) && !node.is_up()))
-            {
+            let is_unusable = |node: &Member| node.is_loading() || (is_running(node) && !node.is_up());
+            if ids.iter().filter_map(|id| view.member(*id)).any(is_unusable) {
                 return Ok(());
             }
+
             accept(view, forget::decide(view, &ids, &find_all(&it.on)?))
         }
         Operation::Resync(it) => accept(view, resync::decide(view, find(&it.node)?)),
         Operation::Meet(it) => {
             let read = |name| read_server(view, &locate(name).ok()?);
             // A server outside the cluster is not in the poll.
-            let Some((guide, nodes)) =
-                read(&it.guide).zip(it.nodes.iter().map(read).collect::<Option<Vec<_>>>())
-            else {
-                return Ok(());
-            };
+            let Some(guide) = read(&it.guide) else { return Ok(()) };
+            let Some(nodes) = it.nodes.iter().map(read).collect::<Option<Vec<_>>>() else { return Ok(()) };
+
             if it.as_replica {
                 accept(view, meet::decide_as_replicas(view, &guide, &nodes, &[]))
             } else {
                 accept(view, meet::decide(view, &guide, &nodes))
             }
         }
-        // They depend on keys, files or libraries. Their nodes must be there.
+        // These operations depend on keys, files or libraries, so only their nodes are checked.
         Operation::Save(it) => locate_running(&it.node),
         Operation::Restore(it) => locate(&it.seed).map(drop),
         Operation::Rejoin(it) => find(&it.node).and_then(|id| require_present(view, id)),
@@ -155,21 +157,21 @@ fn decide_promotion(
     replaces: Option<NodeId>,
     view: &ClusterView,
 ) -> Result<(), String> {
-    accept(
-        view,
-        promote::decide(view, id, &call.to_request(replaces)).and_then(|plan| {
-            promote::require_votes(view, id, plan.terms.method)?;
-            Ok(plan)
-        }),
-    )
+    let decision = promote::decide(view, id, &call.to_request(replaces)).and_then(|plan| {
+        promote::require_votes(view, id, plan.terms.method)?;
+        Ok(plan)
+    });
+
+    accept(view, decision)
 }
 
-/// The cluster of a scenario may be in the middle of a change. So a wait is a refusal only if it is for an absent node, which does not
-/// return by itself.
+/// Returns an error if a decision is a refusal or has risks. The cluster of a scenario may be in the middle of a change. So a wait is
+/// a refusal only if it is for an absent node, which does not return by itself.
 fn accept<T>(view: &ClusterView, decision: Decision<T>) -> Result<(), String> {
     let is_about_absent_node = |text: &str| {
         view.members.iter().any(|node| is_absent(view, node) && text.starts_with(&format!("{node} ")))
     };
+
     match decision {
         Err(Stop::Wait(text)) if is_about_absent_node(&text) => Err(text),
         Ok(plan) if !plan.risks.is_empty() => Err(plan.risks.join(" ")),
@@ -184,7 +186,11 @@ fn count_keys(view: &ClusterView) -> Census {
     for node in view.primaries().filter(|node| node.is_up()) {
         let counts = node.snapshot.iter().flat_map(|snapshot| &snapshot.slot_key_counts);
         let places = census.entry(node.id).or_default();
-        counts.filter(|(_, keys)| *keys > 0).for_each(|(slot, _)| places.slots.insert(*slot));
+        for (slot, keys) in counts {
+            if *keys > 0 {
+                places.slots.insert(*slot);
+            }
+        }
     }
     census
 }
@@ -192,6 +198,7 @@ fn count_keys(view: &ClusterView) -> Census {
 fn read_server(view: &ClusterView, target: &Target) -> Option<meet::Server> {
     let node = view.members.iter().find(|node| node.replies_at() == Some(target))?;
     let table = node.cluster_nodes()?;
+
     Some(meet::Server {
         target: target.clone(),
         id: node.id,

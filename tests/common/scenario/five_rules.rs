@@ -1,4 +1,4 @@
-//! Checks a list of steps, as JSON has it, against those of the five rules that the list itself shows.
+//! Checks a list of steps, as JSON has it, against the five rules, as far as the list itself shows whether they hold.
 
 use rce_cluster::shard::{find_harm, would_take_unassigned_slots};
 use redis_cluster_exporter::advice::{MarkedStep, ShellCommand};

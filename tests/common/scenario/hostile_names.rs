@@ -28,11 +28,13 @@ pub(crate) fn assert_names_stay_text(result: &PollResult) {
             lines.extend(steps.into_iter().flat_map(|step| step.commands).map(|command| command.line));
         }
     }
+
     lines.retain(|line| line.contains("MARK"));
     for line in lines {
         // Commands that differ only in ids and addresses are quoted alike.
         let shape = line.replace(|c: char| c.is_ascii_digit() || ('a'..='f').contains(&c), "");
-        if TRIED.lock().unwrap().insert(shape) {
+        let is_new = TRIED.lock().unwrap().insert(shape);
+        if is_new {
             assert_runs_no_name(&line);
         }
     }
@@ -44,13 +46,14 @@ pub(crate) fn assert_runs_no_name(line: &str) {
     // One slot shows as much as thousands.
     let unconditional = line.replace(" && ", " ; ");
     let script = format!("{STUBS}; seq() {{ echo 1; }}\n{unconditional}");
+
     let mut shell = Command::new("sh");
     let output = shell.args(["-c", &script]).current_dir(&directory).stdin(Stdio::null()).output().unwrap();
+
+    let mut files = std::fs::read_dir(&directory).unwrap().map(|entry| entry.unwrap().file_name());
+    let has_mark = files.any(|name| name.to_string_lossy().contains("MARK"));
+    assert!(!has_mark, "a name ran as a command: {line}");
+
     let errors = String::from_utf8_lossy(&output.stderr);
-    let files = std::fs::read_dir(&directory).unwrap().map(|entry| entry.unwrap().file_name());
-    assert!(
-        !files.into_iter().any(|name| name.to_string_lossy().contains("MARK")),
-        "a name ran as a command: {line}"
-    );
     assert!(errors.is_empty(), "{line}\n{errors}");
 }

@@ -44,8 +44,8 @@ pub(super) struct MissedPolls {
 type Problem = (&'static str, Target);
 
 impl MissedPolls {
-    /// Compares the `full` result of a poll with those of exporters that have missed a reply. `before` is the history before this
-    /// poll, and `poll` analyses replies with a history.
+    /// Compares the `full` result of a poll with the results of exporters that have missed a reply. `before` is the history before
+    /// this poll, and `poll` analyses replies with a history.
     pub(super) fn compare(
         &mut self,
         full: &PollResult,
@@ -58,26 +58,31 @@ impl MissedPolls {
             let polls = earlier.iter().find(|(known, _)| *known == problem).map_or(0, |(_, polls)| *polls);
             self.problems.push((problem, polls + 1));
         }
+
         for exporter in &mut self.exporters {
             exporter.checks.retain(|code| {
                 self.problems.iter().any(|((other, node), _)| other == code && *node == exporter.node)
             });
             exporter.polls += 1;
+
             let result = poll(replies, &mut exporter.history);
             exporter.assert_not_clear(&result, |_| true);
         }
         self.exporters.retain(|exporter| exporter.polls < FOLLOWED_POLLS && !exporter.checks.is_empty());
+
         for node in self.choose_nodes() {
             let of_node = Vec::from_iter(self.problems.iter().filter(|((_, other), _)| *other == node));
             let lasting =
                 of_node.iter().filter(|((code, _), polls)| *polls > 1 || !NEED_FIRST_POLL.contains(code));
             let checks = lasting.map(|((code, _), _)| *code).collect();
             let mut exporter = MissingExporter { history: before.clone(), node, checks, polls: 1 };
+
             let result = poll(&drop_reply(replies, &exporter.node), &mut exporter.history);
             // Without seeds, a server that no other node lists is known only while it replies.
             if result.view.members.len() < full.view.members.len() {
                 continue;
             }
+
             // Nothing shows a problem that begins in the missed poll.
             exporter.assert_not_clear(&result, |code| {
                 of_node.iter().any(|((other, _), polls)| *other == code && *polls > 1)
@@ -100,6 +105,7 @@ impl MissingExporter {
         let clear = Vec::from_iter(
             results.map(|it| it.check.code).filter(|code| self.checks.contains(code) && is_lasting(code)),
         );
+
         assert!(
             clear.is_empty(),
             "{clear:?} clear, {} polls after one without a reply of {}",
@@ -113,22 +119,23 @@ impl MissingExporter {
 fn list_problems(result: &PollResult) -> Vec<Problem> {
     let mut problems = Vec::new();
     for check_result in &result.check_results {
-        for subject in
-            check_result.state.findings().iter().filter(|it| !is_repeated(it)).map(|it| &it.subject)
-        {
+        for finding in check_result.state.findings().iter().filter(|finding| !is_repeated(finding)) {
+            let subject = &finding.subject;
             for member in result.view.members.iter().filter(|member| can_miss_a_poll(member)) {
                 let is_owner = member.owns_slots() && subject.shard.as_ref() == Some(&member.shard);
                 let is_affected =
                     subject.nodes.contains(&member.label) || (subject.nodes.is_empty() && is_owner);
-                let snapshot = member.snapshot.as_ref().filter(|_| is_affected);
-                problems.extend(snapshot.map(|snapshot| (check_result.check.code, snapshot.target.clone())));
+                if is_affected && let Some(snapshot) = &member.snapshot {
+                    problems.push((check_result.check.code, snapshot.target.clone()));
+                }
             }
         }
     }
     problems
 }
 
-/// A silent node that its peers flag as FAIL is a failed node, and a second server with its id would reply in its place.
+/// Whether a node can miss a poll without a change of the diagnosis. A silent node that its peers flag as FAIL is a failed node. If
+/// a second server has the id of the node, that server would reply in its place.
 fn can_miss_a_poll(member: &Member) -> bool {
     member.is_up() && !member.is_failed && member.duplicate.is_none()
 }

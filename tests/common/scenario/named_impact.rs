@@ -18,11 +18,14 @@ impl UnnamedImpact {
             let is_about_clients = it.check.hurts_clients || it.check.code == "client_errors";
             it.state.findings().iter().any(|finding| is_about_clients || finding.impact.is_some())
         });
+
+        if impact.is_none() || is_named {
+            self.0 = None;
+            return;
+        }
+
         let now = result.view.polled_at;
-        self.0 = (impact.is_some() && !is_named).then(|| self.0.unwrap_or(now));
-        assert!(
-            self.0.is_none_or(|since| now.seconds_since(since) < MAX_SECONDS),
-            "no finding names {impact:?}"
-        );
+        let since = *self.0.get_or_insert(now);
+        assert!(now.seconds_since(since) < MAX_SECONDS, "no finding names {impact:?}");
     }
 }

@@ -20,7 +20,8 @@ use super::evidence;
 /// Number of polls for which each exporter that starts is followed. Most checks need two.
 const FOLLOWED_POLLS: usize = 3;
 
-/// Number of polls with the same findings after which no more exporters start. The first one is followed until these change.
+/// Number of polls with the same findings after which no more exporters start. The first exporter is followed until the findings
+/// change.
 const MAX_EQUAL_POLLS: usize = 4;
 
 /// Findings about the past, which no reply shows any more: the check, and the situation if it is only one.
@@ -39,7 +40,7 @@ pub const PAST_EVENTS: [(&str, &str); 21] = [
     ("full_within_hours", "replica_buffers"),
     ("full_within_hours", "connections_grow"),
     ("nodes_misplaced", "forgotten_node_is_back"),
-    // Its counter has grown before the first poll.
+    // The counter of rejected clients has grown before the first poll.
     ("clients_rejected", ""),
     // A hit rate is low only in comparison with earlier polls.
     ("eviction_pressure", ""),
@@ -63,7 +64,7 @@ struct LateExporter {
     /// The checks whose findings about the past its state file contains.
     stored: Vec<&'static str>,
     polls: usize,
-    /// Whether it started when the present findings did.
+    /// Whether the exporter started when the present findings did.
     is_first: bool,
 }
 
@@ -86,13 +87,17 @@ impl Replay {
         poll: impl Fn(&mut History) -> PollResult,
     ) {
         let findings = Vec::from_iter(list_findings(full).map(|(code, finding)| (code, finding.situation)));
-        let has_changed = findings != std::mem::replace(&mut self.findings, findings.clone());
+        let has_changed = findings != self.findings;
+        self.findings.clone_from(&findings);
         self.equal_polls = if has_changed { 0 } else { self.equal_polls + 1 };
+
         // Some scenarios let no time pass, and then no exporter could measure anything.
-        if self.last_poll.replace(full.view.polled_at) >= Some(full.view.polled_at) {
+        let previous_poll = self.last_poll.replace(full.view.polled_at);
+        if previous_poll.is_some_and(|previous| previous >= full.view.polled_at) {
             self.exporters.clear();
         }
         self.exporters.retain(|late| late.polls < FOLLOWED_POLLS || (late.is_first && !has_changed));
+
         let starts = !findings.is_empty() && self.equal_polls < MAX_EQUAL_POLLS;
         if starts {
             let history = History::default();
@@ -103,6 +108,7 @@ impl Replay {
                 is_first: has_changed,
             });
         }
+
         for late in &mut self.exporters {
             late.polls += 1;
             let result = poll(&mut late.history);
@@ -111,6 +117,7 @@ impl Replay {
             assert_nothing_is_taken_for_fine(full, &result, late, &what);
             assert_no_copy_is_given_up(full, &result, &what);
         }
+
         if starts
             && has_changed
             && let Some(history) = restart(history, full.view.polled_at)
@@ -165,51 +172,57 @@ fn is_shown(code: &str, finding: &Finding, full: &PollResult, late: &PollResult)
     // Seeds that lead to no or to several clusters do not show which one was meant.
     let is_same_cluster = full.view.ids().eq(late.view.ids());
     let is_about_identity = ["cluster_unreachable", "seeds_disagree", "view_incomplete"].contains(&code);
-    if finding.summary.ends_with("It has not replied since.") || (is_about_identity && !is_same_cluster) {
+    let repeats_earlier_reply = finding.summary.ends_with("It has not replied since.");
+    if repeats_earlier_reply || (is_about_identity && !is_same_cluster) {
         return false;
     }
     if is_repeated(finding) {
         return false;
     }
+
     // Only earlier polls show that an output buffer has overflowed.
     if code == "config_risky" && list_findings(full).any(|(other, _)| other == "resync_loop") {
         return false;
     }
-    // These cover the last 15 seconds, and errors whose beginning was not seen have a lower priority.
+
+    // Findings about errors cover the last 15 seconds, and errors whose beginning was not seen have a lower priority.
     if finding.evidence.iter().any(|(name, _)| *name == "successful")
         || finding.situation == "replica_refuses_reads"
     {
         return false;
     }
+
     // A load is measured over 15 seconds, and slow replies are compared with earlier ones.
     if finding.evidence.iter().any(|(name, _)| *name == "busy") {
         return false;
     }
+
     // One reply shows neither that memory grows, nor which keys have grown, nor when writes were refused.
     let compared = ["rss_growth", "size_of_keys_with_ttl", "refused_writes"];
     if code == "memory_exhaustion" && finding.evidence.iter().any(|(name, _)| compared.contains(name)) {
         return false;
     }
+
     // No node table shows any more that the cluster is meant to have replicas.
     if finding.evidence.iter().any(|(name, _)| *name == "had_replicas") {
         return false;
     }
+
     // Only hundreds of requests tell heavy loss from light loss.
     if finding.situation == "packets_are_lost" {
         return false;
     }
+
     // A slow reply shows a clock too roughly, and the exporter with the history knows it from a fast one.
     let is_slow = |member: &Member| member.snapshot.as_ref().is_some_and(|it| it.duration.as_secs() > 0);
     if code == "clock_skew" && full.view.members.iter().any(is_slow) {
         return false;
     }
+
     // Only the log of the other end showed that the migration was not cancelled, and that node has lost it in a restart.
     let has_lost_log = |member: &Member| {
-        member.snapshot.as_ref().is_some_and(|it| {
-            it.migration_log
-                .as_ref()
-                .is_ok_and(|log| log.iter().all(|entry| entry.node_of(entry.side) != Some(member.id)))
-        })
+        let log = member.snapshot.as_ref().and_then(|snapshot| snapshot.migration_log.as_ref().ok());
+        log.is_some_and(|log| log.iter().all(|entry| entry.node_of(entry.side) != Some(member.id)))
     };
     let mut ends = finding.subject.nodes.iter().filter_map(|label| full.view.member_by_label(label));
     if code == "migration_stalled"
@@ -218,26 +231,31 @@ fn is_shown(code: &str, finding: &Finding, full: &PollResult, late: &PollResult)
     {
         return false;
     }
+
     // An address that the node was not seen to leave may be its second one.
     if finding.situation == "own_address_is_wrong"
         && late.notes.iter().any(|note| note.code == "own_address_differs")
     {
         return false;
     }
+
     // Nothing shows a pause whose clients cannot be listed.
     if finding.situation == "writes_are_paused"
         && late.notes.iter().any(|note| note.code == "writes_may_be_paused")
     {
         return false;
     }
+
     if code == "data_lost" && finding.situation == "replica_has_the_keys" {
         // Another check may report the same replica.
         return !list_findings(late).any(|(_, other)| other.guards_last_copy)
             && has_restarted_empty(finding, full);
     }
-    !PAST_EVENTS
+
+    let is_past_event = PAST_EVENTS
         .iter()
-        .any(|(check, situation)| *check == code && ["", finding.situation].contains(situation))
+        .any(|(check, situation)| *check == code && ["", finding.situation].contains(situation));
+    !is_past_event
 }
 
 /// Whether a finding is open only because it keeps returning. The replies of this poll do not show it.
@@ -250,7 +268,7 @@ fn has_restarted_empty(finding: &Finding, result: &PollResult) -> bool {
     let Some(owner) = result.view.member_by_label(&finding.subject.nodes[0]) else { return false };
     let uptime = owner.snapshot.as_ref().and_then(|snapshot| snapshot.uptime_seconds());
     let mut down = result.view.followers(owner.id).filter_map(|replica| replica.link()?.down_seconds);
-    down.any(|down| Some(down) >= uptime)
+    down.any(|down| uptime.is_none_or(|uptime| down >= uptime))
 }
 
 /// Whether a state file has all that a finding about the past needs. Rates are measured again.
@@ -271,7 +289,9 @@ struct Effects {
 }
 
 fn assert_no_copy_is_given_up(full: &PollResult, late: &PollResult, what: &str) {
-    let (with_history, without) = (find_effects(full), find_effects(late));
+    let with_history = find_effects(full);
+    let without = find_effects(late);
+
     for (node, step) in &without.given_up {
         let is_warned =
             with_history.protected.contains(node) && !with_history.given_up.iter().any(|(id, _)| id == node);
@@ -284,26 +304,30 @@ fn assert_no_copy_is_given_up(full: &PollResult, late: &PollResult, what: &str) 
 }
 
 fn find_effects(result: &PollResult) -> Effects {
-    let (view, mut effects) = (&result.view, Effects::default());
+    let view = &result.view;
     let causes = Causes::new(&result.check_results, view);
+
+    let mut effects = Effects::default();
     for check_result in &result.check_results {
         for finding in check_result.state.findings() {
             if causes.find_replacement(check_result, finding).is_some() {
                 continue;
             }
+
             let mut saved = BTreeSet::new();
             let steps = causes.find_safe_steps(check_result, finding);
             for marked in &steps {
                 if marked.step.text.contains("hold back full syncs") {
                     saved.extend(list_rejoining_nodes(&steps, view));
                 }
-                saved.extend(
-                    view.members.iter().filter(|node| protects(marked, node, view)).map(|node| node.id),
-                );
+                let protected = view.members.iter().filter(|node| protects(marked, node, view));
+                saved.extend(protected.map(|node| node.id));
+
                 let step = format!("{}: {}", check_result.check.code, marked.step.text);
                 let given_up = marked.endangered.iter().filter(|id| !saved.contains(id));
                 effects.given_up.extend(given_up.map(|id| (*id, step.clone())));
             }
+
             effects.protected.extend(saved);
             effects.protected.extend(list_silent_copies(finding));
         }
@@ -317,6 +341,7 @@ fn list_rejoining_nodes(steps: &[MarkedStep], view: &ClusterView) -> Vec<NodeId>
     for call in steps.iter().flat_map(|step| &step.calls).flat_map(|call| call.split().unwrap()) {
         if let Operation::Rejoin(rejoin) = call.operation {
             let Ok(named) = find_node(view, &rejoin.node) else { continue };
+
             // One call saves all nodes that wait at the same hold.
             let holders = list_possible_holders(view, named);
             let same = view.members.iter().filter(|it| {
@@ -338,7 +363,7 @@ fn list_silent_copies(finding: &Finding) -> Vec<NodeId> {
     }
 }
 
-/// Whether a step saves the keys of a node, makes them those of its shard, or lets the person find out whether to do that.
+/// Whether a step saves the keys of a node, makes them the keys of its shard, or lets the person find out whether to do that.
 fn protects(marked: &MarkedStep, node: &Member, view: &ClusterView) -> bool {
     let text = &marked.step.text;
     // A text names only the first of many nodes.
@@ -350,10 +375,12 @@ fn protects(marked: &MarkedStep, node: &Member, view: &ClusterView) -> bool {
         .flat_map(|it| it.line.split([' ', ',']));
     let is_named =
         |node: &Member| text.contains(&format!("`{node}`")) || arguments.clone().any(|it| *it == *node.label);
+
     if text.contains("hold back full syncs") {
         return view.primary_of(node).is_some_and(is_named)
             || (is_named(node) && !text.starts_with(&format!("Let `{node}`")));
     }
+
     let saves = ["Save `", "Save the keys", "Copy the data director", "Compare the RDB files"];
     let promotes_keys = text.contains("Promote `") && node.keys() != Some(0);
     (promotes_keys || saves.iter().any(|words| text.contains(words))) && is_named(node)

@@ -66,8 +66,8 @@ struct EarlyExporter {
 pub(super) struct ShiftedPolls(Vec<EarlyExporter>);
 
 impl ShiftedPolls {
-    /// Compares the `full` result of a poll with those of the other exporters. `before` is the history before this poll, and `poll`
-    /// analyses replies with a history.
+    /// Compares the `full` result of a poll with the results of the other exporters. `before` is the history before this poll, and
+    /// `poll` analyses replies with a history.
     pub(super) fn compare(
         &mut self,
         full: &PollResult,
@@ -81,17 +81,22 @@ impl ShiftedPolls {
             poll(&refuse_connection(replies, &node), &mut history);
             self.0.push(EarlyExporter { history, node, polls: 0 });
         }
+
         for EarlyExporter { history, node, polls } in &mut self.0 {
             let node = &*node;
             *polls += 1;
+
             let is_queried = full.view.members.iter().any(|member| member.target.as_ref() == Some(node))
                 || full.view.non_members.iter().any(|other| other.is_seed && other.target == *node)
                 || is_known(history, node);
             let replies =
                 Vec::from_iter(replies.iter().filter(|it| is_queried || it.target != *node).cloned());
-            let [shifted, full] = [&poll(&replies, history), full]
-                .map(|it| Diagnosis::new(it, |code| COMPARED.contains(&code)));
-            assert_eq!(shifted, full, "{polls} polls after one that came just before {node} was back");
+            let result = poll(&replies, history);
+
+            let is_compared = |code: &str| COMPARED.contains(&code);
+            let shifted = Diagnosis::new(&result, is_compared);
+            let expected = Diagnosis::new(full, is_compared);
+            assert_eq!(shifted, expected, "{polls} polls after one that came just before {node} was back");
         }
     }
 }
@@ -131,25 +136,33 @@ pub(crate) fn poll_at_every_offset(
     last: u64,
     cluster_at: impl Fn(u64) -> Cluster,
 ) -> (Vec<CheckedPoll>, BTreeSet<&'static str>) {
-    let (mut results, mut alerts) = (Vec::<CheckedPoll>::new(), BTreeSet::new());
+    let mut results: Vec<CheckedPoll> = Vec::new();
+    let mut alerts = BTreeSet::new();
+
     for offset in 0..5 {
-        let (mut analyzer, mut result) = (Analyzer::new(), None);
+        let mut analyzer = Analyzer::new();
+        let mut result = None;
         for second in (offset..=last).step_by(5) {
             let cluster = cluster_at(second).later(Duration::from_secs(second));
             let mut replies = cluster.replies();
             replies.retain(|it| cluster.is_listed(&it.target) || is_known(&analyzer.history, &it.target));
+
             // One run is enough for the other replays, which take most of the time.
             let polled = match offset {
                 0 => analyzer.replies(&replies).0,
                 _ => analyzer.analyze_without_replays(&replies),
             };
+
             let due = polled.alerts.iter().filter(|alert| alert.is_due && alert.is_planned != Some(true));
             alerts.extend(due.map(|alert| alert.check));
             result = Some(CheckedPoll(polled));
         }
         results.extend(result);
-        let [shifted, first] = [results.len() - 1, 0].map(|run| Diagnosis::new(&results[run].0, |_| true));
+
+        let shifted = Diagnosis::new(&results.last().expect("a poll").0, |_| true);
+        let first = Diagnosis::new(&results[0].0, |_| true);
         assert_eq!(shifted, first, "with polls that are {offset} s later");
     }
+
     (results, alerts)
 }

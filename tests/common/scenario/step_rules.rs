@@ -39,14 +39,14 @@ pub(crate) fn find_placeholder(text: &str, finding: &Finding) -> Option<String> 
             known.extend(values.iter().map(String::as_str));
         }
     }
+
     let mut rest = text.to_owned();
     for command in COMMANDS.iter().filter(|command| text.contains(**command)) {
         rest = rest.replace(command, " ");
     }
-    let mut capitals = split_words(&rest).filter(|word| is_in_capitals(word));
-    capitals
-        .find(|word| !known.iter().flat_map(|words| split_words(words)).any(|it| it == *word))
-        .map(str::to_owned)
+
+    let is_known = |word: &str| known.iter().flat_map(|words| split_words(words)).any(|it| it == word);
+    split_words(&rest).find(|word| is_in_capitals(word) && !is_known(word)).map(str::to_owned)
 }
 
 fn is_in_capitals(word: &str) -> bool {
@@ -64,7 +64,9 @@ pub(crate) fn remove_code(markdown: &str) -> String {
 
 /// Returns a command line as a shell reads it: without its comment, and with `q` in place of each character that is quoted.
 pub(crate) fn remove_quoted(line: &str) -> String {
-    let (mut out, mut quote, mut chars) = (String::new(), None, line.chars());
+    let mut out = String::new();
+    let mut quote = None;
+    let mut chars = line.chars();
     while let Some(c) = chars.next() {
         match (quote, c) {
             (None, '#') if out.is_empty() || out.ends_with(' ') => break,
@@ -75,6 +77,7 @@ pub(crate) fn remove_quoted(line: &str) -> String {
             (Some(_), _) => out.push('q'),
         }
     }
+
     out.extend(quote);
     out
 }
@@ -85,6 +88,7 @@ pub(crate) fn find_shell_syntax(line: &str) -> Option<String> {
     if let Some(c) = line.chars().find(|c| "|&;<>()$`'\"\n".contains(*c)) {
         return Some(c.to_string());
     }
+
     let program = match Vec::from_iter(line.split_whitespace())[..] {
         ["timeout", _, program, ..] | [program, ..] => program.rsplit('/').next()?,
         [] => return None,

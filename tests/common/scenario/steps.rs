@@ -37,6 +37,7 @@ pub(crate) fn assert_steps_can_be_followed(result: &PollResult) {
     for line in result.notes.iter().flat_map(|note| &note.shell_commands) {
         assert_eq!(find_shell_syntax(line), None, "not one program: {line}");
     }
+
     let mut cluster = None;
     for check_result in &result.check_results {
         let findings = check_result.state.findings();
@@ -55,17 +56,24 @@ fn assert_finding_has_steps(
     finding: &Finding,
     cluster: u64,
 ) {
-    let (code, view) = (check_result.check.code, &result.view);
+    let code = check_result.check.code;
+    let view = &result.view;
     let hash = hash_finding(code, finding, cluster);
     if PASSED.lock().unwrap().contains(&hash) {
         return;
     }
+
     let is_replaced =
         Causes::new(&result.check_results, view).find_replacement(check_result, finding).is_some();
     let marked = advice::find_marked_steps(check_result, finding, view);
-    let mut faults = Vec::from_iter(find_refusal(&marked, view).filter(|_| !is_replaced));
+
+    let mut faults = Vec::new();
+    if !is_replaced {
+        faults.extend(find_refusal(&marked, view));
+    }
     faults.extend(list_broken_rules(&marked, view));
     faults.extend(find_early_change_of_slots(&marked, finding, view));
+
     let mut steps = Vec::from_iter(marked.into_iter().map(|marked| marked.step));
     if steps.is_empty() {
         if is_replaced {
@@ -73,18 +81,23 @@ fn assert_finding_has_steps(
         }
         faults.push("it has no steps, and names no finding that has".to_owned());
     }
+
     if let Some(last_resort) = advice::find_last_resort(check_result, finding, view) {
         let left = find_placeholder(&remove_code(&last_resort.text), finding);
         faults.extend(left.map(|word| format!("{word} is not filled in: {}", last_resort.text)));
-        faults.extend(find_refusal(&last_resort.steps, view).filter(|_| !is_replaced));
+        if !is_replaced {
+            faults.extend(find_refusal(&last_resort.steps, view));
+        }
         faults.extend(list_broken_rules(&last_resort.steps, view));
         steps.extend(last_resort.steps.into_iter().map(|marked| marked.step));
     }
+
     for step in &steps {
         faults.extend(find_placeholders(step, finding));
         faults.extend(find_faults_of_form(step));
     }
     assert!(faults.is_empty(), "{code} {:?}: {}\n{faults:#?}", finding.situation, finding.summary);
+
     PASSED.lock().unwrap().insert(hash);
     let has_own_steps = list_group_roles(finding).is_empty();
     let reached =
@@ -93,17 +106,19 @@ fn assert_finding_has_steps(
 }
 
 fn list_group_roles(finding: &Finding) -> &[(&'static str, Placeholder)] {
-    finding.group.as_ref().filter(|_| finding.carries_group).map_or(&[], |group| &group.roles)
+    match &finding.group {
+        Some(group) if finding.carries_group => &group.roles,
+        _ => &[],
+    }
 }
 
 fn find_placeholders(step: &Step, finding: &Finding) -> Vec<String> {
     let mut parts = vec![(remove_code(&step.text), &step.text)];
     for command in step.commands.iter().filter(|it| !PROVIDERS.iter().any(|name| it.line.starts_with(name))) {
-        parts.extend([
-            (remove_quoted(&command.line), &command.line),
-            (command.comment.clone(), &command.comment),
-        ]);
+        parts.push((remove_quoted(&command.line), &command.line));
+        parts.push((command.comment.clone(), &command.comment));
     }
+
     let left = parts.iter().filter_map(|(words, whole)| Some((find_placeholder(words, finding)?, whole)));
     left.map(|(word, whole)| format!("{word} is not filled in: {whole}")).collect()
 }
@@ -121,18 +136,23 @@ fn hash_cluster(view: &ClusterView) -> u64 {
     let mut hasher = DefaultHasher::new();
     (view.facts.service.name, view.facts.uses_tls, &view.facts.absent_commands).hash(&mut hasher);
     view.coverage.conflicting.is_empty().hash(&mut hasher);
+
     for node in &view.members {
         (&node.label, node.primary, node.owns_slots(), node.is_failed, node.is_up()).hash(&mut hasher);
         (node.is_link_up(), node.is_loading(), node.keys().map(u64::checked_ilog2)).hash(&mut hasher);
+
         // The decisions of `repair` also depend on how the offsets of a shard compare, and on its limits.
         let read_offset = |node: &Member| node.replication()?.offset;
         let siblings = node.primary.into_iter().flat_map(|primary| view.followers(primary));
-        siblings.for_each(|other| read_offset(other).cmp(&read_offset(node)).hash(&mut hasher));
+        for sibling in siblings {
+            read_offset(sibling).cmp(&read_offset(node)).hash(&mut hasher);
+        }
         for field in ["maxmemory", "maxmemory_policy", "rdb_last_bgsave_status"] {
             node.info().and_then(|info| info.text(field)).hash(&mut hasher);
         }
         node.query_error().map(QueryError::kind).hash(&mut hasher);
     }
+
     hasher.finish()
 }
 
@@ -140,15 +160,21 @@ fn hash_cluster(view: &ClusterView) -> u64 {
 fn hash_finding(code: &str, finding: &Finding, cluster: u64) -> u64 {
     let mut hasher = DefaultHasher::new();
     (cluster, code, finding.situation, &finding.subject.nodes).hash(&mut hasher);
+
     for (name, placeholder) in finding.placeholders.iter().chain(list_group_roles(finding)) {
         name.hash(&mut hasher);
         match placeholder {
             Placeholder::Nodes(ids) => ids.hash(&mut hasher),
             Placeholder::Servers(targets) => targets.len().hash(&mut hasher),
             Placeholder::Words(words) => {
-                words.iter().for_each(|word| word.parse::<u64>().map_or(&**word, |_| "0").hash(&mut hasher));
+                for word in words {
+                    let is_number = word.parse::<u64>().is_ok();
+                    let hashed = if is_number { "0" } else { word.as_str() };
+                    hashed.hash(&mut hasher);
+                }
             }
         }
     }
+
     hasher.finish()
 }

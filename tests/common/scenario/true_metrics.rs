@@ -11,7 +11,7 @@ use redis_cluster_exporter::status::{ClusterStatus, api};
 
 const SLOTS: f64 = 16384.0;
 
-/// The evidence of a finding, and the metric of its node or cluster that has the same value.
+/// Values that must be equal: the check, the evidence of its finding, and the metric of the node or cluster.
 const SAME_VALUES: [(&str, &str, &str); 8] = [
     ("replication_lag", "lag", "node_replication_lag_bytes"),
     ("replication_lag", "not_received", "node_replication_lag_unreceived_bytes"),
@@ -27,15 +27,19 @@ const SAME_VALUES: [(&str, &str, &str); 8] = [
 pub(crate) fn read_metric(result: &PollResult, name: &str, node: Option<&str>) -> Option<f64> {
     let metric =
         all_metrics().find(|metric| metric.name == name).unwrap_or_else(|| panic!("no metric {name}"));
+
     let mut values = Vec::new();
     match metric.source {
         SampleSource::Cluster(read) => values.extend(read(result)),
         SampleSource::ClusterBy(_, read) => read(result, &mut |_, value| values.push(value)),
         SampleSource::KnownNode(read) => {
-            values.extend(read(result, result.view.index_of(result.view.member_by_label(node?)?.id)?));
+            let member = result.view.member_by_label(node?)?;
+            let index = result.view.index_of(member.id)?;
+            values.extend(read(result, index));
         }
         _ => return None,
     }
+
     let numbers = values.into_iter().map(|value| match value {
         SampleValue::Uint(number) => number as f64,
         SampleValue::Int(number) => number as f64,
@@ -58,19 +62,19 @@ impl MetricJudge {
         if result.view.is_other_cluster || result.history.service.observed == 0.0 {
             *self = Self::default();
         }
+
         compare_slots(result);
         compare_evidence(result);
+
         let is_of_cluster = |name: &str| !name.starts_with("node_") && !name.starts_with("stream_");
         for metric in all_metrics().filter(|it| it.kind == MetricKind::Counter && is_of_cluster(it.name)) {
             let now = read_metric(result, metric.name, None).unwrap();
-            assert!(
-                self.counters.insert(metric.name, now) <= Some(now),
-                "{} has fallen to {now}",
-                metric.name
-            );
+            let before = self.counters.insert(metric.name, now);
+            assert!(before.is_none_or(|before| before <= now), "{} has fallen to {now}", metric.name);
         }
-        self.unserved
-            .push((result.view.wall_time().as_seconds(), self.counters["slots_unserved_seconds_total"]));
+
+        let unserved = self.counters["slots_unserved_seconds_total"];
+        self.unserved.push((result.view.wall_time().as_seconds(), unserved));
         self.compare_record(result);
     }
 
@@ -79,23 +83,32 @@ impl MetricJudge {
         if result.incidents.len() != 1 || !result.view.has_reply() {
             return;
         }
+
         let now = Now { monotonic: result.view.polled_at, wall_clock: result.view.wall_clock };
         let json = api::render_incidents(&ClusterStatus { name: "c", result: Some(result), now });
         let record = json["incidents"].get(0).unwrap_or(&json["incidents_without_alert"][0]);
-        let (stated, start) = (&record["slots_not_served"], record["chart"]["start"].as_f64().unwrap());
-        if stated["basis"] != "measured" || record["started_at"].as_f64() < Some(self.unserved[0].0) {
+        let stated = &record["slots_not_served"];
+        let start = record["chart"]["start"].as_f64().unwrap();
+
+        let (first_poll, _) = self.unserved[0];
+        let began_earlier = record["started_at"].as_f64().is_none_or(|started| started < first_poll);
+        if stated["basis"] != "measured" || began_earlier {
             return;
         }
+
         let before = self.unserved.iter().rfind(|(at, _)| *at <= start).map_or(0.0, |(_, total)| *total);
         let counted = self.counters["slots_unserved_seconds_total"] - before;
-        let [seconds, share] = ["seconds", "slots_ratio"].map(|key| stated[key].as_f64().unwrap());
+        let seconds = stated["seconds"].as_f64().unwrap();
+        let share = stated["slots_ratio"].as_f64().unwrap();
         let slack = 2.0 * result.interval.as_secs_f64();
+
         // Other findings, and later gaps, can belong to an incident that has no record yet.
         let events = record["events"].as_array().unwrap();
         let mut urgent =
             result.check_results.iter().filter(|it| it.severity != Severity::P3 && !it.since.is_empty());
         let has_all = record["ended_at"].is_null()
             && urgent.all(|it| events.iter().any(|event| event["check"] == it.check.code));
+
         // The record has only the highest share of the slots.
         let most = if has_all { (seconds + slack) * share * SLOTS } else { f64::MAX };
         let least = (seconds - slack).max(share * SLOTS * seconds.min(1.0) / 2.0);
@@ -122,8 +135,10 @@ fn compare_slots(result: &PollResult) {
     let read = |name| read_metric(result, name, None);
     let fires = |code| matches!(find_state(result, code), Some(CheckState::Firing(_)));
     let uncovered = read("slots_uncovered");
+    let has_uncovered = uncovered.is_some_and(|slots| slots > 0.0);
     assert_eq!(read("slots_covered"), uncovered.map(|slots| SLOTS - slots));
-    // Otherwise `slots_uncovered` pages in its place, for slots that open connections still reach.
+
+    // Unless `connections_refused` pages, `slots_uncovered` pages in its place, for slots that open connections still reach.
     let pages_for_refusals = result
         .check_results
         .iter()
@@ -132,22 +147,20 @@ fn compare_slots(result: &PollResult) {
         Some(CheckState::Clear) => assert_eq!(uncovered, Some(0.0), "slots_uncovered is clear"),
         Some(CheckState::Firing(findings)) if result.has_majority && pages_for_refusals => {
             let stated = findings.iter().map(|finding| find_number(finding, "count")).sum::<Option<f64>>();
-            assert!(
-                uncovered > Some(0.0) && (stated.is_none() || stated == uncovered),
-                "{uncovered:?}: {findings:#?}"
-            );
+            assert!(has_uncovered, "{uncovered:?}: {findings:#?}");
+            assert!(stated.is_none() || stated == uncovered, "{uncovered:?}: {findings:#?}");
         }
         _ if result.has_majority => {}
         _ => assert_ne!(uncovered, Some(0.0), "too few nodes reply to tell"),
     }
-    if !result.view.has_reply()
-        && uncovered > Some(0.0)
-        && !result.view.members.iter().any(Member::is_loading)
-    {
+
+    if !result.view.has_reply() && has_uncovered && !result.view.members.iter().any(Member::is_loading) {
         assert_ne!(find_state(result, "cluster_unreachable"), Some(&CheckState::Clear), "the nodes run");
     }
+
     assert!(!fires("split_brain") || read("slots_contested") != Some(0.0));
     assert!(!fires("slot_maps_disagree") || read("slot_maps") != Some(1.0));
+
     if let Some((votes, quorum)) = read("voting_primaries_reachable").zip(read("quorum_size")) {
         assert!(!fires("quorum_lost") || votes < quorum, "{votes} of {quorum} votes");
         assert!(find_state(result, "quorum_lost") != Some(&CheckState::Clear) || votes >= quorum);
@@ -156,12 +169,13 @@ fn compare_slots(result: &PollResult) {
 
 fn compare_evidence(result: &PollResult) {
     for (code, key, metric) in SAME_VALUES {
-        // A finding about a fluctuating value can stay open with the evidence of an earlier poll.
         let Some(check) = result.check_results.iter().find(|it| it.check.code == code) else { continue };
-        let findings = check.state.findings().iter().zip(&check.since);
-        for (finding, _) in
-            findings.filter(|(it, since)| it.fluctuation.is_none() || **since == result.view.polled_at)
-        {
+        for (finding, since) in check.state.findings().iter().zip(&check.since) {
+            // A finding about a fluctuating value can stay open with the evidence of an earlier poll.
+            if finding.fluctuation.is_some() && *since != result.view.polled_at {
+                continue;
+            }
+
             let value = read_metric(result, metric, finding.subject.nodes.first().map(|label| &**label));
             if let Some((stated, value)) = find_number(finding, key).zip(value) {
                 assert_eq!(stated, value, "{metric} contradicts {finding:#?}");

@@ -60,10 +60,15 @@ impl Cluster {
     /// Starts a node again. It replies, and as a replica it has all data of its primary.
     pub(crate) fn started(self, name: &str) -> Self {
         let started = self.with(name, |node| {
-            (node.process, node.link) = (Process::CannedReplies, Link::Up);
+            node.process = Process::CannedReplies;
+            node.link = Link::Up;
             node.info.retain(|(key, _)| key != "loading");
         });
-        started.everywhere(name, |row| (row.health, row.link_up) = (FailureFlag::NotFlagged, true))
+
+        started.everywhere(name, |row| {
+            row.health = FailureFlag::NotFlagged;
+            row.link_up = true;
+        })
     }
 
     /// Sets a node to running a script: it refuses every command.
@@ -104,12 +109,13 @@ impl Cluster {
     }
 
     /// Sets the flag that all other nodes show for a node.
-    pub(crate) fn seen_by_all(self, name: &str, health: FailureFlag) -> Self {
-        let viewers = self.names().into_iter().filter(|viewer| viewer != name);
-        viewers
-            .collect::<Vec<_>>()
-            .iter()
-            .fold(self, |cluster, viewer| cluster.seen_from(viewer, name, health))
+    pub(crate) fn seen_by_all(mut self, name: &str, health: FailureFlag) -> Self {
+        for viewer in self.names() {
+            if viewer != name {
+                self = self.seen_from(&viewer, name, health);
+            }
+        }
+        self
     }
 
     /// Cuts the cluster bus between these nodes and the rest. The side with the majority of voting primaries flags the
@@ -121,14 +127,16 @@ impl Cluster {
             };
             self.rows.iter().filter(voter).count()
         };
-        let (inside, outside) = (voters(true), voters(false));
-        let verdict =
-            |own: usize| if own * 2 > inside + outside { FailureFlag::Fail } else { FailureFlag::Pfail };
-        let (inside, outside) = (verdict(inside), verdict(outside));
+        let all_voters = voters(true) + voters(false);
+        let verdict = |own: usize| if own * 2 > all_voters { FailureFlag::Fail } else { FailureFlag::Pfail };
+        let inside = verdict(voters(true));
+        let outside = verdict(voters(false));
+
         for viewer in self.names() {
-            let from = side.contains(&viewer.as_str());
-            for name in self.names().iter().filter(|name| side.contains(&name.as_str()) != from) {
-                self = self.seen_from(&viewer, name, if from { inside } else { outside });
+            let is_inside = side.contains(&viewer.as_str());
+            let flag = if is_inside { inside } else { outside };
+            for name in self.names().iter().filter(|name| side.contains(&name.as_str()) != is_inside) {
+                self = self.seen_from(&viewer, name, flag);
             }
         }
         self
@@ -202,18 +210,21 @@ impl Cluster {
         let names = self.names();
         let followers: Vec<_> =
             names.into_iter().filter(|n| n != name && self.rows[n].primary.as_ref() == Some(&old)).collect();
+
         let cluster = self.epoch(name, epoch).everywhere(name, |own| {
             own.primary = None;
             own.slots = row.slots.clone();
         });
-        let cluster = cluster.everywhere(&old, |row| {
+        let mut cluster = cluster.everywhere(&old, |row| {
             row.slots = SlotSet::new();
             row.primary = (!gone).then(|| name.to_owned());
             row.health = if gone { FailureFlag::Fail } else { row.health };
         });
-        followers
-            .iter()
-            .fold(cluster, |c, follower| c.everywhere(follower, |row| row.primary = Some(name.to_owned())))
+        for follower in &followers {
+            cluster = cluster.everywhere(follower, |row| row.primary = Some(name.to_owned()));
+        }
+
+        cluster
     }
 
     /// Makes a node claim slots as a primary with a new epoch, in its own node table only.
@@ -233,10 +244,12 @@ impl Cluster {
     }
 
     /// Removes slots from their primaries, in all node tables.
-    pub(crate) fn unassign(self, slots: RangeInclusive<u16>) -> Self {
+    pub(crate) fn unassign(mut self, slots: RangeInclusive<u16>) -> Self {
         let slots = set(slots);
-        let names = self.names();
-        names.iter().fold(self, |c, name| c.everywhere(name, |row| row.slots = row.slots.difference(&slots)))
+        for name in self.names() {
+            self = self.everywhere(&name, |row| row.slots = row.slots.difference(&slots));
+        }
+        self
     }
 
     /// Sets the configuration epoch of a node, in all node tables.
@@ -265,10 +278,15 @@ impl Cluster {
     /// Adds an atomic slot migration to the log of both ends; `state` as the server writes it.
     pub(crate) fn atomic(self, source: &str, target: &str, slots: RangeInclusive<u16>, state: &str) -> Self {
         assert!(self.server != Server::Redis72, "Redis 7.2 has no atomic migration: call server() first");
-        let (source, target, state) = (source.to_owned(), target.to_owned(), state.to_owned());
-        let entry = Atomic { source: source.clone(), target: target.clone(), slots: set(slots), state };
-        self.with(&source, |node| node.migrations.push(entry.clone()))
-            .with(&target, |node| node.migrations.push(entry.clone()))
+
+        let entry = Atomic {
+            source: source.to_owned(),
+            target: target.to_owned(),
+            slots: set(slots),
+            state: state.to_owned(),
+        };
+        self.with(source, |node| node.migrations.push(entry.clone()))
+            .with(target, |node| node.migrations.push(entry.clone()))
     }
 
     /// Changes the state of all atomic migrations in the log of one node; without a state the log is empty, as after a

@@ -28,13 +28,16 @@ impl Cluster {
             Server::Valkey9 => "7.2.4\r\nserver_name:valkey\r\nvalkey_version:9.1.2",
         };
         changed.insert("redis_version".to_owned(), version.to_owned());
+
         // A replica asks for a partial sync first.
         let full_syncs = node.info.iter().filter(|(key, _)| key == "sync_full");
         changed.extend(full_syncs.map(|(_, count)| ("sync_partial_err".to_owned(), count.clone())));
         changed.extend(node.info.iter().cloned());
+
         let (before, after) = INFO.split_once("# Replication\n").unwrap();
         let replication = self.replication(name, shared);
         let middle = std::iter::once("# Replication").chain(replication.lines());
+
         let mut text = String::with_capacity(INFO.len() + 2048);
         for line in before.lines().chain(middle).chain(after.lines()) {
             match line.split_once(':').and_then(|(key, _)| changed.remove_entry(key)) {
@@ -42,6 +45,7 @@ impl Cluster {
                 None => write!(text, "{line}\r\n").unwrap(),
             }
         }
+
         for (key, value) in changed {
             write!(text, "{key}:{value}\r\n").unwrap();
         }
@@ -52,6 +56,7 @@ impl Cluster {
         let node = &self.nodes[name];
         let own = self.seen(name, name);
         let mut text = String::new();
+
         if let Some(primary) = &own.primary {
             let address = &self.nodes[primary].address;
             let (status, io, sync) = match node.link {
@@ -68,6 +73,7 @@ impl Cluster {
                 address.host, address.port
             )
             .unwrap();
+
             let down = match node.link {
                 Link::Down { seconds } => Some(seconds as i64),
                 Link::NeverUp => Some(-1),
@@ -80,11 +86,13 @@ impl Cluster {
         } else {
             text.push_str("role:master\n");
         }
+
         let replicas = shared.replicas.get(name).map(Vec::as_slice).unwrap_or_default();
         writeln!(text, "connected_slaves:{}", replicas.len()).unwrap();
         for (number, replica) in replicas.iter().enumerate() {
             let replica = &self.nodes[replica];
-            let (host, port) = (&replica.address.host, replica.address.port);
+            let host = &replica.address.host;
+            let port = replica.address.port;
             let (state, offset) = match replica.link {
                 Link::Syncing => ("wait_bgsave", 0),
                 _ => ("online", replica.offset),
@@ -92,6 +100,7 @@ impl Cluster {
             writeln!(text, "slave{number}:ip={host},port={port},state={state},offset={offset},lag=0")
                 .unwrap();
         }
+
         let replid = node_id(own.primary.as_deref().unwrap_or(name), 3);
         write!(
             text,
@@ -118,16 +127,20 @@ impl Cluster {
         let source = self.nodes[&atomic.source].id;
         let gives = node.id == source;
         let name = node_id(&format!("{}{}{number}", atomic.source, atomic.target), 4).to_string();
-        let (target, slots) = (self.nodes[&atomic.target].id.to_string(), atomic.slots.to_string());
-        let (source, state) = (source.to_string(), atomic.state.as_str());
+        let source = source.to_string();
+        let target = self.nodes[&atomic.target].id.to_string();
+        let slots = atomic.slots.to_string();
+        let state = atomic.state.as_str();
         let millis = (self.at.0 / 1000) as i64;
         let ended = matches!(state, "success" | "failed" | "cancelled" | "completed" | "canceled");
+
         let words = |words: &[(&str, &str)]| -> Vec<Reply> {
             words.iter().flat_map(|(key, value)| [bulk(key), bulk(value)]).collect()
         };
         let numbers = |numbers: &[(&str, i64)]| -> Vec<Reply> {
             numbers.iter().flat_map(|(key, number)| [bulk(key), Reply::Int(*number)]).collect()
         };
+
         Reply::Array(if self.server == Server::Valkey9 {
             let operation = if gives { "EXPORT" } else { "IMPORT" };
             let mut map = words(&[("name", &name), ("operation", operation), ("slot_ranges", &slots)]);
@@ -177,12 +190,12 @@ pub(super) fn links(nodes: usize) -> Reply {
             Reply::Int(0),
         ])
     };
+
     Reply::Array((1..nodes).flat_map(|peer| [link("to", peer), link("from", peer)]).collect())
 }
 
 pub(super) fn settings(node: &Node) -> Reply {
     let value = |key: &str, usual: &str| node.settings.get(key).cloned().unwrap_or_else(|| usual.to_owned());
-    Reply::Array(
-        HEALTHY_SETTINGS.iter().flat_map(|(key, usual)| [bulk(key), bulk(value(key, usual))]).collect(),
-    )
+    let pairs = HEALTHY_SETTINGS.iter().flat_map(|(key, usual)| [bulk(key), bulk(value(key, usual))]);
+    Reply::Array(pairs.collect())
 }

@@ -68,15 +68,15 @@ impl Cluster {
                 Process::Gone => false,
                 _ => true,
             };
-            if let Some(primary) = self
-                .seen(name, name)
-                .primary
-                .clone()
-                .filter(|_| answers && matches!(node.link, Link::Up | Link::Syncing))
+            let is_linked = matches!(node.link, Link::Up | Link::Syncing);
+            if answers
+                && is_linked
+                && let Some(primary) = &self.seen(name, name).primary
             {
-                replicas.entry(primary).or_default().push(name.clone());
+                replicas.entry(primary.clone()).or_default().push(name.clone());
             }
         }
+
         Shared {
             lines: self.rows.iter().map(|(name, row)| (name.clone(), self.line(name, row, None))).collect(),
             counts: count(self.rows.values()),
@@ -93,6 +93,7 @@ impl Cluster {
         if let Process::Silent(why) = &node.process {
             return Replies::from_error(target, asked_at, TOOK, why.clone());
         }
+
         let asked = CommandId::ALL.into_iter().filter(|command_id| {
             command_id.definition().frequency != Frequency::OptIn
                 && ![CommandId::ClientList, CommandId::SlowlogGet].contains(command_id)
@@ -107,6 +108,7 @@ impl Cluster {
         let key_count = |(slot, keys): (&u16, &u64)| {
             (*slot, refusal.map_or(Reply::Int(*keys as i64), |error| Reply::error(error)))
         };
+
         Replies {
             target,
             queried_at: asked_at,
@@ -126,6 +128,7 @@ impl Cluster {
         if let Some(error) = self.refusal(node, command_id) {
             return Arc::new(Reply::error(&error));
         }
+
         let text = |text: String| Arc::new(Reply::Bulk(text.into_bytes()));
         let at = self.clock_of(node).0;
         match command_id {
@@ -175,16 +178,16 @@ impl Cluster {
             CommandId::MigrationStatus if self.server != Server::Redis84 => Some("MIGRATION"),
             _ => None,
         };
+
         match &node.process {
             Process::Busy => Some("BUSY Redis is busy running a script.".to_owned()),
             Process::Loading if !answered_while_loading => {
                 Some("LOADING Redis is loading the dataset in memory".to_owned())
             }
-            _ => node
-                .refused
-                .get(&command_id)
-                .cloned()
-                .or_else(|| Some(format!("ERR unknown subcommand '{}'. Try CLUSTER HELP.", missing?))),
+            _ => match node.refused.get(&command_id) {
+                Some(error) => Some(error.clone()),
+                None => missing.map(|name| format!("ERR unknown subcommand '{name}'. Try CLUSTER HELP.")),
+            },
         }
     }
 
@@ -193,6 +196,7 @@ impl Cluster {
         if !matches!(self.nodes[name].process, Process::Silent(_)) || row.last_pong_ago.as_secs() != 1 {
             return row.last_pong_ago;
         }
+
         let replicas = self.rows.iter().filter(|(_, row)| row.primary.as_deref() == Some(name));
         let down = replicas.filter_map(|(replica, _)| match self.nodes[replica].link {
             Link::Down { seconds: seconds @ 1..=60 } => Some(Duration::from_secs(seconds)),
@@ -204,8 +208,11 @@ impl Cluster {
     /// One line of CLUSTER NODES. For the replying node, `own` has its open slots.
     fn line(&self, name: &str, row: &Row, own: Option<&str>) -> String {
         let node = &self.nodes[name];
+
         let mut flags = Vec::new();
-        flags.extend(own.map(|_| "myself"));
+        if own.is_some() {
+            flags.push("myself");
+        }
         match &row.primary {
             _ if row.handshake => flags.push("handshake"),
             Some(_) => flags.push("slave"),
@@ -216,8 +223,13 @@ impl Cluster {
             FailureFlag::Pfail => flags.push("fail?"),
             FailureFlag::Fail => flags.push("fail"),
         }
-        flags.extend(row.address.is_none().then_some("noaddr"));
-        flags.extend(row.nofailover.then_some("nofailover"));
+        if row.address.is_none() {
+            flags.push("noaddr");
+        }
+        if row.nofailover {
+            flags.push("nofailover");
+        }
+
         let address = row.address.as_ref().map_or(":0@0".to_owned(), |address| {
             format!("{}:{}@{}", address.host, address.port, address.port.saturating_add(10_000))
         });
@@ -231,6 +243,7 @@ impl Cluster {
         };
         let link = if row.link_up || own.is_some() { "connected" } else { "disconnected" };
         let pong = self.at.0 / 1000 - self.measure_silence(name, row).as_millis() as u64;
+
         let mut line = format!(
             "{} {address}{hostname} {} {primary} {ping} {pong} {} {link}",
             node.id,
@@ -245,12 +258,12 @@ impl Cluster {
         line
     }
 
-    /// CLUSTER NODES of one node. It begins with another line on every node, because the order differs between real nodes
-    /// too.
+    /// CLUSTER NODES of one node. Each node begins with another line, because the order differs between real nodes too.
     fn nodes_text(&self, viewer: &str, shared: &Shared) -> String {
         let node = &self.nodes[viewer];
         let told = self.told.get(viewer);
         let mut text = String::with_capacity(shared.lines.len() * 140);
+
         let (before, after): (Vec<_>, Vec<_>) = self.rows.keys().partition(|name| name.as_str() < viewer);
         for name in after.into_iter().chain(before).filter(|name| !node.unknown.contains(*name)) {
             if name == viewer {
@@ -290,6 +303,7 @@ impl Cluster {
         let covered = counts.assigned == u32::from(SLOT_COUNT) && counts.fail == 0;
         let ok = covered && counts.reachable > counts.size / 2;
         let primary = own.primary.as_ref().map_or(own, |primary| self.seen(viewer, primary));
+
         let mut lines: Vec<(String, String)> = [
             ("cluster_state", if ok { "ok" } else { "fail" }.to_owned()),
             ("cluster_slots_assigned", counts.assigned.to_string()),
@@ -310,6 +324,7 @@ impl Cluster {
         ]
         .map(|(key, value)| (key.to_owned(), value))
         .to_vec();
+
         put(&mut lines, &self.nodes[viewer].cluster_info);
         lines.iter().map(|(key, value)| format!("{key}:{value}\r\n")).collect()
     }
@@ -325,6 +340,7 @@ fn count<'a>(rows: impl Iterator<Item = &'a Row>) -> Counts {
         if slots == 0 || row.primary.is_some() {
             continue;
         }
+
         assigned = assigned.union(&row.slots);
         counts.size += 1;
         match row.health {
@@ -333,6 +349,7 @@ fn count<'a>(rows: impl Iterator<Item = &'a Row>) -> Counts {
             FailureFlag::Fail => counts.fail += slots,
         }
     }
+
     counts.assigned = assigned.len();
     counts
 }

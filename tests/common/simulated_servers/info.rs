@@ -79,7 +79,10 @@ const CHANGED: [(&str, Value); 30] = [
 ];
 
 static PIECES: LazyLock<Vec<Piece>> = LazyLock::new(|| {
-    let (mut pieces, mut text, mut replicating) = (Vec::new(), String::new(), false);
+    let mut pieces = Vec::new();
+    let mut text = String::new();
+    let mut replicating = false;
+
     for line in INFO.lines() {
         if line.starts_with('#') {
             replicating = line == "# Replication";
@@ -90,9 +93,11 @@ static PIECES: LazyLock<Vec<Piece>> = LazyLock::new(|| {
             }
             continue;
         }
+
         if replicating && !line.is_empty() {
             continue;
         }
+
         let key = line.split_once(':').map_or("", |(key, _)| key);
         match CHANGED.iter().find(|(changed, _)| *changed == key) {
             Some((_, value)) => {
@@ -103,6 +108,7 @@ static PIECES: LazyLock<Vec<Piece>> = LazyLock::new(|| {
             None => text += &format!("{line}\r\n"),
         }
     }
+
     pieces.push(Piece::Text(text));
     pieces
 });
@@ -124,6 +130,7 @@ impl Moment<'_> {
         let Counts { known, size, assigned, suspected } = counts;
         let layout = &self.node.layout;
         let sent = self.counted(2.0 * (1.0 + layout.shape.nodes() as f64 / 15.0));
+
         write!(
             out,
             "cluster_state:ok\r\ncluster_slots_assigned:{assigned}\r\ncluster_slots_ok:{}\r\n\
@@ -148,12 +155,15 @@ impl Moment<'_> {
         out.extend(b"# Commandstats\r\n");
         let commands = COMMANDS.split(' ').take(if self.has_application() { usize::MAX } else { 10 });
         let mut commands: Vec<_> = (1..).zip(commands).collect();
+
         // Each process of a server has its own order.
         let shift = self.node.place % commands.len();
         commands.rotate_left(shift);
+
         for (rate, command) in commands {
             let calls = self.counted(f64::from(rate));
-            let (usec, failed) = (calls * 2, if command == "incr" { self.failed() } else { 0 });
+            let usec = calls * 2;
+            let failed = if command == "incr" { self.failed() } else { 0 };
             write!(
                 out,
                 "cmdstat_{command}:calls={calls},usec={usec},usec_per_call=2.00,rejected_calls=0,failed_calls={failed}\r\n"
@@ -211,10 +221,12 @@ impl Moment<'_> {
 }
 
 fn replication(at: &Moment<'_>, out: &mut Vec<u8>) -> Result<()> {
-    let (layout, number) = (&at.node.layout, at.node.number);
+    let layout = &at.node.layout;
+    let number = at.node.number;
     let shard = layout.shard(number);
     let leads = layout.is_primary(number) || at.act == Deviation::Promoted;
     let offset = if leads { at.offset() } else { at.behind() };
+
     if leads {
         out.extend(b"role:master\r\n");
     } else {
@@ -228,13 +240,18 @@ fn replication(at: &Moment<'_>, out: &mut Vec<u8>) -> Result<()> {
             primary.port()
         )?;
     }
-    let fed = layout.is_primary(number).then(|| layout.replicas(shard)).into_iter().flatten();
-    let fed: Vec<_> = fed.map(|replica| layout.addresses[replica]).collect();
+
+    let mut fed = Vec::new();
+    if layout.is_primary(number) {
+        fed.extend(layout.replicas(shard).map(|replica| layout.addresses[replica]));
+    }
     write!(out, "connected_slaves:{}\r\n", fed.len())?;
     for (place, replica) in fed.iter().enumerate() {
-        let (host, port) = (replica.ip(), replica.port());
+        let host = replica.ip();
+        let port = replica.port();
         write!(out, "slave{place}:ip={host},port={port},state=online,offset={},lag=0\r\n", at.behind())?;
     }
+
     write!(
         out,
         "master_failover_state:no-failover\r\nmaster_replid:{}\r\nmaster_replid2:{:040}\r\n\

@@ -63,9 +63,12 @@ impl Layout {
 
 /// Derives 40 hexadecimal digits from a name.
 pub(super) fn digest(name: &str) -> String {
-    let mut state = name
-        .bytes()
-        .fold(0xcbf2_9ce4_8422_2325_u64, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3));
+    // FNV-1a hashes the name, and a step like that of SplitMix64 stretches the hash.
+    let mut state = 0xcbf2_9ce4_8422_2325_u64;
+    for byte in name.bytes() {
+        state = (state ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3);
+    }
+
     let mut word = || {
         state = state.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mixed = (state ^ (state >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
@@ -131,22 +134,28 @@ impl Table {
             Deviation::Outdated(node) => rows[node].epoch -= 1,
             Deviation::Promoted => promote(&mut rows, viewer, layout.shard(viewer)),
         }
+
         let mut table =
             Self { text: Vec::new(), lines: Vec::with_capacity(rows.len()), counts: count(&rows) };
-        rows.iter().for_each(|row| table.push(layout, row));
+        for row in &rows {
+            table.push(layout, row);
+        }
         table
     }
 
     fn push(&mut self, layout: &Layout, row: &Row) {
         let text = &mut self.text;
-        let (begins, address) = (text.len(), layout.addresses[row.node]);
+        let begins = text.len();
+        let address = layout.addresses[row.node];
         let bus = address.port().saturating_add(10_000);
         write!(text, "{} {address}@{bus} ", layout.ids[row.node]).unwrap();
+
         let flags = text.len();
         text.extend(if row.primary.is_some() { &b"slave"[..] } else { b"master" });
         text.extend(if row.suspected { &b",fail? "[..] } else { b" " });
         text.extend(row.primary.map_or("-", |primary| &layout.ids[primary]).as_bytes());
         text.extend(b" 0 ");
+
         let pong = text.len();
         write!(text, "{:0DIGITS$} {} connected", 0, row.epoch).unwrap();
         match row.slots {
@@ -154,21 +163,25 @@ impl Table {
             Some((first, last)) => writeln!(text, " {first}-{last}").unwrap(),
             None => text.push(b'\n'),
         }
+
         self.lines.push(Line { node: row.node, begins, flags, pong });
     }
 
-    /// Writes CLUSTER NODES of `viewer` at `now`, in microseconds. Its own line comes first: the order differs between
+    /// Writes CLUSTER NODES of `viewer` at `now`, in microseconds. The viewer's own line comes first: the order differs between
     /// real nodes too.
     pub(super) fn write(&self, viewer: usize, now: u64, out: &mut Vec<u8>) {
+        const MYSELF: &[u8] = b"myself,";
+
         let own = self.lines.iter().position(|line| line.node == viewer).unwrap();
         let line = &self.lines[own];
-        const MYSELF: &[u8] = b"myself,";
         write!(out, "${}\r\n", self.text.len() + MYSELF.len()).unwrap();
+
         let begins = out.len();
         out.extend(&self.text[line.begins..line.flags]);
         out.extend(MYSELF);
         out.extend(&self.text[line.flags..]);
         out.extend(&self.text[..line.begins]);
+
         let millis = now / 1000;
         for other in &self.lines {
             let at = if other.node >= viewer {
@@ -179,6 +192,7 @@ impl Table {
             let age = (viewer as u64 * 7919 + other.node as u64 * 104_729 + millis / 64) % OLDEST_PONG;
             put(&mut out[at..at + DIGITS], millis - age);
         }
+
         out.extend(b"\r\n");
     }
 }
@@ -206,13 +220,16 @@ fn row(layout: &Layout, node: usize) -> Row {
 fn promote(rows: &mut [Row], replica: usize, primary: usize) {
     assert_ne!(replica, primary, "only a replica can be promoted");
     let epoch = rows.iter().map(|row| row.epoch).max().unwrap() + 1;
+
     for row in rows.iter_mut().filter(|row| row.primary == Some(primary)) {
         row.primary = Some(replica);
         row.epoch = epoch;
     }
+
     rows[replica].primary = None;
     rows[replica].epoch = epoch;
     rows[replica].slots = rows[primary].slots.take();
+
     rows[primary].primary = Some(replica);
     rows[primary].epoch = epoch;
 }

@@ -9,9 +9,12 @@ use crate::common::healthy_settings::HEALTHY_SETTINGS;
 
 /// The length of all complete requests, and the replies to them.
 pub(super) fn answers(node: &Node, requests: &[u8]) -> (usize, Vec<u8>) {
-    let (mut taken, mut out, mut heard) = (0, Vec::new(), RequestCounts::default());
+    let mut taken = 0;
+    let mut out = Vec::new();
+    let mut heard = RequestCounts::default();
     let (act, table) = node.shown();
     let moment = Moment { node, act, now: now() };
+
     while let Some((words, length)) = request(&requests[taken..]) {
         taken += length;
         heard.commands += 1;
@@ -22,6 +25,7 @@ pub(super) fn answers(node: &Node, requests: &[u8]) -> (usize, Vec<u8>) {
             answer(&moment, &table, &words, &mut out).unwrap();
         }
     }
+
     heard.bytes = out.len() as u64;
     node.heard.lock().unwrap().add(heard);
     (taken, out)
@@ -96,7 +100,8 @@ fn bulk(out: &mut Vec<u8>, write: impl FnOnce(&mut Vec<u8>) -> Result<()>) -> Re
 fn settings(names: &[&str], out: &mut Vec<u8>) -> Result<()> {
     let requested: Vec<_> = HEALTHY_SETTINGS.iter().filter(|(name, _)| names.contains(name)).collect();
     write!(out, "*{}\r\n", 2 * requested.len())?;
-    requested.iter().try_for_each(|(name, value)| {
-        write!(out, "${}\r\n{name}\r\n${}\r\n{value}\r\n", name.len(), value.len())
-    })
+    for (name, value) in requested {
+        write!(out, "${}\r\n{name}\r\n${}\r\n{value}\r\n", name.len(), value.len())?;
+    }
+    Ok(())
 }

@@ -23,6 +23,7 @@ pub(super) fn until(stopped: oneshot::Receiver<()>, nodes: Vec<(Bound, Arc<Node>
             let listener = TcpListener::from_std(bound).unwrap();
             listening.spawn(accept(listener, node));
         }
+
         // The sender never sends: it is dropped.
         let _closed = stopped.await;
     });
@@ -38,6 +39,8 @@ async fn accept(listener: TcpListener, node: Arc<Node>) {
             // An error means that the client has closed the connection.
             let _left = converse(stream, &node).await;
         });
+
+        // Frees the tasks of closed connections.
         while clients.try_join_next().is_some() {}
     }
 }
@@ -45,9 +48,11 @@ async fn accept(listener: TcpListener, node: Arc<Node>) {
 async fn converse(mut stream: TcpStream, node: &Node) -> io::Result<()> {
     stream.set_nodelay(true)?;
     let mut requests = Vec::with_capacity(2048);
+
     while stream.read_buf(&mut requests).await? > 0 {
         let (taken, answers) = answers(node, &requests);
         requests.drain(..taken);
+
         if let (Deviation::Delayed(latency) | Deviation::SuspectsSlowly(_, latency), _) = node.shown() {
             sleep(latency).await;
         }
