@@ -26,14 +26,17 @@ fn alerts() -> String {
     let mut text = String::new();
     for check in CHECKS {
         let (severity, subject) = match check.severity {
-            // It concerns the whole cluster.
+            // This alert concerns the whole cluster.
             Severity::P1 if check.code == "cluster_unreachable" => ("critical", ""),
             // One alert for all nodes of a shard.
             Severity::P1 => ("critical", ", redis_shard=\"s\""),
             Severity::P2 => ("warning", ", redis_node=\"n\", redis_shard=\"s\""),
             Severity::P3 => ("info", ", redis_node=\"n\", redis_shard=\"s\""),
         };
-        let (name, code, priority) = (alert_name(check), check.code, check.severity.as_str());
+
+        let name = alert_name(check);
+        let code = check.code;
+        let priority = check.severity.as_str();
         text += &format!(
             "{{alertname=\"{name}\", check=\"{code}\", priority=\"{priority}\", severity=\"{severity}\", \
              redis_cluster=\"c\"{subject}}}\n"
@@ -48,24 +51,27 @@ fn assert_alerts_fire(rules: &Path, exposition: &str, selector: &str, alerts: &s
     if !available(&promtool) {
         return;
     }
+
     let mut series = Vec::new();
     for line in exposition.lines().filter(|line| !line.starts_with('#')) {
         let (name, value) = line.rsplit_once(' ').unwrap();
         let growth = if name.starts_with("rediscluster_poll_timestamp_seconds") { 60 } else { 0 };
         series.push(json!({ "series": name, "values": format!("{value}+{growth}x3") }));
     }
+
     let expected: Json = alerts.lines().map(|alert| json!({ "labels": alert, "value": 1 })).collect();
     let query = format!("group without (alertstate) (ALERTS{{alertstate=\"firing\",{selector}}})");
     let case = json!({ "expr": query, "eval_time": "3m", "exp_samples": expected });
     let test = json!({ "interval": "1m", "input_series": series, "promql_expr_test": [case] });
+
     let directory = tempfile::tempdir().unwrap();
     let file = directory.path().join("test.json");
-    fs::write(&file, json!({ "rule_files": [rules.join("health.rules.yml")], "tests": [test] }).to_string())
-        .unwrap();
+    let tests = json!({ "rule_files": [rules.join("health.rules.yml")], "tests": [test] });
+    fs::write(&file, tests.to_string()).unwrap();
     run(&promtool, &["test", "rules", file.to_str().unwrap()]);
 }
 
-/// Names and labels of all alerts, without labels that are made of other labels: those are compared when the alerts fire.
+/// Names and labels of all alerts. Labels that are made of other labels are left out: they are compared when the alerts fire.
 fn facts_of_rules(rules: &Path) -> BTreeSet<String> {
     let mut facts = BTreeSet::new();
     for file in RULES {
@@ -87,8 +93,10 @@ fn facts_of_rules(rules: &Path) -> BTreeSet<String> {
 #[test]
 fn released_alerts_fire_with_the_same_labels() {
     let rules_now = Path::new(env!("CARGO_MANIFEST_DIR")).join("alerts");
+
     for version in released() {
         assert_kept(&version, &facts_of_rules(&version), &facts_of_rules(&rules_now));
+
         let alerts = read(&version.join("alerts.txt"));
         let labels = alerts.lines().map(|alert| alert.split_once(", ").unwrap().1);
         let due: Vec<_> = labels.map(|labels| format!("rediscluster_alert{{{labels} 1")).collect();
@@ -101,11 +109,14 @@ fn rules_of_all_versions_make_the_same_alerts_of_what_this_program_exports() {
     let cluster = Cluster::healthy(3, 1).kill("m1").seen_by_all("m1", FailureFlag::Fail);
     let mut analyzer = Analyzer::new();
     analyzer.setup.interval = Duration::from_secs(180);
+
     analyzer.poll(&cluster);
     let checked = analyzer.poll(&cluster.later(Duration::from_secs(180)));
-    let (subject, view) = (&checked.finding("node_failed").subject, &checked.0.view);
+    let view = &checked.0.view;
     let exposition =
         metrics::encode(&[Arc::new(checked.0.clone())], view.polled_at, ExpositionFormat::OpenMetrics);
+
+    let subject = &checked.finding("node_failed").subject;
     for code in ["slots_uncovered", "node_failed"] {
         let selector = format!("check=\"{code}\"");
         let alert = alerts()
@@ -114,6 +125,7 @@ fn rules_of_all_versions_make_the_same_alerts_of_what_this_program_exports() {
             .unwrap()
             .replace("\"s\"", &format!("{:?}", subject.shard_in(view).unwrap()))
             .replace("\"n\"", &format!("{:?}", subject.nodes[0]));
+
         for rules in released().into_iter().chain([Path::new(env!("CARGO_MANIFEST_DIR")).join("alerts")]) {
             assert_alerts_fire(&rules, &exposition, &selector, &alert);
         }
@@ -122,8 +134,9 @@ fn rules_of_all_versions_make_the_same_alerts_of_what_this_program_exports() {
 
 pub(super) fn write(directory: &Path) {
     fs::write(directory.join("alerts.txt"), alerts()).unwrap();
+
+    let rules = Path::new(env!("CARGO_MANIFEST_DIR")).join("alerts");
     for file in RULES.into_iter().chain(["notifications.tmpl", "alertmanager.example.yml"]) {
-        fs::copy(Path::new(env!("CARGO_MANIFEST_DIR")).join("alerts").join(file), directory.join(file))
-            .unwrap();
+        fs::copy(rules.join(file), directory.join(file)).unwrap();
     }
 }

@@ -30,7 +30,7 @@ pub(super) fn broken_cluster() -> Arc<PollResult> {
     broken_cluster_on(Service::find("elasticache"))
 }
 
-/// The same on a service, or on own hosts. Only there do steps have an action on a host.
+/// Like [`broken_cluster`], on a managed service, or on own hosts with `None`. Only on own hosts do steps have an action on a host.
 pub(super) fn broken_cluster_on(service: Option<&'static Service>) -> Arc<PollResult> {
     let healthy = Cluster::healthy(3, 1)
         .server(Server::Valkey9)
@@ -54,17 +54,20 @@ pub(super) fn broken_cluster_on(service: Option<&'static Service>) -> Arc<PollRe
         migrating(600),
         migrating(300),
     ];
+
     let mut analyzer = Analyzer::new();
     analyzer.setup.cluster = NAME.into();
     analyzer.setup.service.service = service;
     analyzer.add_to_snapshot = Some(Box::new(add_probe));
+
     let mut results = Vec::new();
-    for (number, cluster) in (0..).zip(polls) {
+    for (number, mut cluster) in (0..).zip(polls) {
         let commands = (5000 * (number + 1)).to_string();
-        let busy =
-            |cluster: Cluster, name: &String| cluster.info(name, "total_commands_processed", &commands);
-        let cluster = cluster.names().iter().fold(cluster, busy);
+        for name in cluster.names() {
+            cluster = cluster.info(&name, "total_commands_processed", &commands);
+        }
         let cluster = cluster.info("r2", "errorstat_WRONGPASS", &format!("count={number}"));
+
         let start = now().duration_since(START).saturating_sub(Duration::from_secs(40));
         let mut replies = cluster.later(start + Duration::from_secs(5) * number).replies();
         for node in replies.iter_mut().filter(|replies| replies.error.is_none()) {
@@ -72,16 +75,14 @@ pub(super) fn broken_cluster_on(service: Option<&'static Service>) -> Arc<PollRe
         }
         results.push(analyzer.replies(&replies).0);
     }
-    // Slot maps that differ and keys at risk hide these for now.
+
+    // In the last poll, slot maps that differ and keys at risk hide the redundancy and the alerts.
     let PollResult { redundancy, mut alerts, .. } = results[3].clone();
     // The alert of a failover waits until its old primary is back.
-    alerts.extend(
-        results
-            .iter()
-            .flat_map(|it| &it.alerts)
-            .find(|it| it.is_due && it.check == "failover_happened")
-            .cloned(),
-    );
+    let mut all_alerts = results.iter().flat_map(|result| &result.alerts);
+    let failover_alert = all_alerts.find(|alert| alert.is_due && alert.check == "failover_happened");
+    alerts.extend(failover_alert.cloned());
+
     let mut result =
         PollResult { redundancy, alerts, is_unreachable_together: Some(false), ..results.pop().unwrap() };
     add_long_history(&mut result);
@@ -101,6 +102,7 @@ fn build_watched_stream() -> WatchedKey {
     };
     let groups = StreamGroups::Listed { count: 1, exported: vec![group] };
     let contents = KeyContents::Stream { length: Some(5), groups };
+
     WatchedKey {
         name: "orders".into(),
         contents,
@@ -126,9 +128,11 @@ fn add_probe(snapshot: &mut NodeSnapshot) {
     };
 }
 
-/// Adds what takes many more polls.
+/// Adds the results that would take many more polls: a slow log, the traffic after a failover, and a forecast.
 fn add_long_history(result: &mut PollResult) {
-    let [new, old] = [0, 1].map(|index| &result.view.members[index]);
+    let new = &result.view.members[0];
+    let old = &result.view.members[1];
+
     let slow_log = Reply::Array(vec![Reply::Array(vec![
         Reply::Int(1),
         Reply::Int(1),
@@ -136,6 +140,7 @@ fn add_long_history(result: &mut PollResult) {
         Reply::Array(Vec::new()),
     ])]);
     result.history.loads[0].slow_log = parse_slow_log(&slow_log, None).map(|entries| Ok(entries.into()));
+
     result.history.failover_traffic.push(FailoverTraffic {
         promoted_at: START,
         new_primary: new.id,
@@ -147,8 +152,14 @@ fn add_long_history(result: &mut PollResult) {
         is_missing: false,
         clients: None,
     });
-    let (resource, detail) = (Resource::SyncBuffer, UsageDetail::Seconds(1.0));
-    let usage = Usage { node: new.id, resource, used: 2.0, limit: 1.0, detail };
+
+    let usage = Usage {
+        node: new.id,
+        resource: Resource::SyncBuffer,
+        used: 2.0,
+        limit: 1.0,
+        detail: UsageDetail::Seconds(1.0),
+    };
     result.history.forecasts =
         [Forecast { usage, trend: None, cause: "writes", is_only_shard: false }].into();
 }
@@ -163,12 +174,14 @@ fn add_optional_replies(replies: &mut Replies, calls: &str) {
             let added: String = missing.map(|field| format!("{field}:1\r\n")).collect();
             reply.reply = Arc::new(Reply::Bulk((text + &added).into_bytes()));
         }
+
         if reply.command == CommandId::LatencyLatest {
             let event =
                 [Reply::Bulk(b"fork".to_vec()), Reply::Int(1_760_000_000), Reply::Int(5), Reply::Int(9)];
             reply.reply = Arc::new(Reply::Array(vec![Reply::Array(event.to_vec())]));
         }
     }
+
     for (command, text) in [
         (
             CommandId::CommandStats,
@@ -180,7 +193,8 @@ fn add_optional_replies(replies: &mut Replies, calls: &str) {
         ),
         (CommandId::LatencyStats, "latency_percentiles_usec_get:p50=1.003,p99=4.015,p99.9=9.023".to_owned()),
     ] {
-        let (sent_at, duration) = (replies.queried_at, replies.duration);
+        let sent_at = replies.queried_at;
+        let duration = replies.duration;
         let reply = Arc::new(Reply::Bulk(text.into()));
         replies.command_replies.retain(|old| old.command != command);
         replies.command_replies.push(CommandReply { command, sent_at, duration, reply });

@@ -58,11 +58,13 @@ fn serve_without(cluster: Cluster, failed: &str) -> Served {
 fn run(version: &Path, lines: &[String]) -> BTreeMap<String, Json> {
     let directory = directory_with_certificates(version);
     symlink(version.join("capture"), directory.path("capture")).unwrap();
+
     let healthy = Served::start(Cluster::healthy(3, 1));
     let replica_down = serve_without(Cluster::healthy(3, 1), "r3");
     let runtime = Runtime::new().unwrap();
     let exporter = runtime.block_on(start(&[NAME], limits(), false));
     exporter.results[0].send_replace(Some(broken_cluster()));
+
     let addresses = [
         ("HEALTHY", healthy.seed("m1")),
         ("REPLICA_DOWN", replica_down.seed("m1")),
@@ -71,6 +73,7 @@ fn run(version: &Path, lines: &[String]) -> BTreeMap<String, Json> {
         ("EXPORTER", format!("http://{}", exporter.address)),
         ("USED", exporter.address.to_string()),
     ];
+
     let run_line = |line: &String| {
         let replace = |word: &str| {
             let found = addresses.iter().find(|(name, _)| *name == word);
@@ -81,10 +84,20 @@ fn run(version: &Path, lines: &[String]) -> BTreeMap<String, Json> {
         let report: Option<Json> = serde_json::from_slice(&output.stdout).ok();
         json!({ "exit_code": output.status.code(), "report": report })
     };
+
     let results = std::thread::scope(|scope| {
-        let running: Vec<_> = lines.iter().map(|line| (line, scope.spawn(|| run_line(line)))).collect();
-        running.into_iter().map(|(line, result)| (line.clone(), result.join().unwrap())).collect()
+        let mut running = Vec::new();
+        for line in lines {
+            running.push((line, scope.spawn(|| run_line(line))));
+        }
+
+        let mut results = BTreeMap::new();
+        for (line, thread) in running {
+            results.insert(line.clone(), thread.join().unwrap());
+        }
+        results
     });
+
     // Ends the server before `exporter` closes the channels that it reads.
     drop(runtime);
     results
@@ -92,7 +105,7 @@ fn run(version: &Path, lines: &[String]) -> BTreeMap<String, Json> {
 
 pub(super) fn program() -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_redis-cluster-exporter"));
-    // Also enough while all commands start at the same time.
+    // This timeout is enough even while all commands start at the same time.
     command.env_clear().env("REDIS_CLUSTER_EXPORTER_POLL__TIMEOUT", "4s");
     command
 }
@@ -102,6 +115,7 @@ fn facts_of_runs(runs: &BTreeMap<String, Json>) -> BTreeSet<String> {
     for (line, run) in runs {
         facts.insert(format!("{line}: exit code {}", run["exit_code"]));
         facts.extend(json_facts(line, &run["report"], type_name));
+
         let findings = run["report"].pointer("/clusters/0/findings").and_then(Json::as_array);
         for finding in findings.into_iter().flatten() {
             facts.insert(format!(
@@ -118,7 +132,9 @@ fn released_commands_have_the_same_exit_codes_and_reports() {
     for version in released() {
         let file = version.join("commands.json");
         let released: BTreeMap<String, Json> = serde_json::from_value(read_json(&file)).unwrap();
+
         let now = run(&version, &released.keys().cloned().collect::<Vec<_>>());
+
         assert_kept(&file, &facts_of_runs(&released), &facts_of_runs(&now));
     }
 }
@@ -126,8 +142,10 @@ fn released_commands_have_the_same_exit_codes_and_reports() {
 pub(super) fn write(directory: &Path) {
     let lost = serve_without(Cluster::healthy(3, 0), "m3");
     let capture = ["capture", &lost.seed("m1"), "--anonymise", "--out"];
-    assert!(program().args(capture).arg(directory.join("capture")).status().unwrap().success());
+    let status = program().args(capture).arg(directory.join("capture")).status().unwrap();
+    assert!(status.success());
+
     let runs = run(directory, &COMMAND_LINES.map(str::to_owned));
-    fs::write(directory.join("commands.json"), format!("{:#}\n", serde_json::to_value(runs).unwrap()))
-        .unwrap();
+    let json = serde_json::to_value(runs).unwrap();
+    fs::write(directory.join("commands.json"), format!("{json:#}\n")).unwrap();
 }

@@ -29,6 +29,7 @@ pub(super) fn directory_with_certificates(version: &Path) -> Authority {
 fn meanings(version: &Path) -> Json {
     let directory = directory_with_certificates(version);
     let file = Sources { file: Some(directory.path("config.yaml")), ..Sources::default() };
+
     // Relative paths in variables start where the program runs.
     let web_file = directory.path("web.yml").display().to_string();
     let environments = read(&version.join("environment")).replace("=web.yml", &format!("={web_file}"));
@@ -37,9 +38,11 @@ fn meanings(version: &Path) -> Json {
         let environment = variables.map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
         Sources { environment, ..Sources::default() }
     });
+
     let meaning = |sources| describe(&load(&sources).unwrap_or_else(|errors| panic!("{errors}")));
     let meanings =
         json!({ "file": meaning(file), "environment": environments.map(meaning).collect::<Vec<_>>() });
+
     // Relative paths start at the directory of the file.
     let home = directory.path("").display().to_string();
     serde_json::from_str(&meanings.to_string().replace(&home, "")).unwrap()
@@ -103,6 +106,7 @@ fn describe_cluster(cluster: &Cluster) -> Json {
         let severity = settings.severity.map(Severity::as_str);
         (check, json!({ "enabled": settings.enabled, "severity": severity }))
     });
+
     json!({
         "name": *cluster.name,
         "seeds": cluster.seeds.iter().map(ToString::to_string).collect::<Vec<_>>(),
@@ -166,10 +170,12 @@ fn change(key: &str, value: &str) -> String {
             return if value == one { other } else { one }.to_owned();
         }
     }
-    // This exporter would have only some of the clusters.
+
+    // With other values for the shard, the exporter would have only some of the clusters.
     if ["index", "count"].contains(&key) {
         return value.to_owned();
     }
+
     let mut value: Vec<char> = value.chars().collect();
     if let Some(digit) = value.iter_mut().rfind(|c| c.is_ascii_digit()) {
         *digit = if *digit == '9' { '8' } else { char::from(*digit as u8 + 1) };
@@ -180,12 +186,15 @@ fn change(key: &str, value: &str) -> String {
 /// The example configuration without comments, with all keys and other values. Clusters of their own have the other credentials.
 fn complete_file() -> String {
     let cluster = |keys: &[&str]| format!("  - name: {}\n    seeds: [10.0.0.1]\n", keys[0]);
-    let (mut text, mut clusters) = (String::new(), OTHER_CREDENTIALS.map(cluster));
+    let mut clusters = OTHER_CREDENTIALS.map(cluster);
+    let mut text = String::new();
+
     for line in include_str!("../../../config.example.yaml").lines() {
         let words = line.trim_start();
         if words.is_empty() || words == "#" || words.starts_with("# ") {
             continue;
         }
+
         let key = words.trim_start_matches(['#', ' ']).split(':').next().unwrap();
         let line = match line.split_once(": ") {
             // A key after a # without a space has no default; its value is an example.
@@ -193,11 +202,13 @@ fn complete_file() -> String {
             Some((before, default)) => format!("{before}: {}", change(key, default)),
             None => line.to_owned(),
         };
+
         match OTHER_CREDENTIALS.iter().position(|keys| keys.contains(&key)) {
             Some(cluster) => clusters[cluster] += &format!("    {}\n", line.trim_start()),
             None => text += &format!("{line}\n"),
         }
     }
+
     text.replace("\nshard:\n", &format!("\n{}shard:\n", clusters.concat()))
 }
 
@@ -205,14 +216,17 @@ fn complete_file() -> String {
 fn complete_environments() -> String {
     let seeds = format!("{PREFIX}CLUSTER__SEEDS=10.0.0.1\n");
     let mut environments = [String::new(), seeds.clone(), seeds];
+
     for key in config_keys() {
         let Some(variable) = key.variable() else { continue };
         let name = key.path.rsplit('.').next().unwrap();
         let other = OTHER_CREDENTIALS.iter().position(|keys| keys.contains(&name));
+
         let value = key.plain_value();
         let value = if key.default.is_some() { change(name, &value) } else { value };
         environments[other.map_or(0, |other| other + 1)] += &format!("{variable}={value}\n");
     }
+
     environments.join("\n")
 }
 
@@ -221,6 +235,7 @@ pub(super) fn write(directory: &Path) {
     fs::write(directory.join("environment"), complete_environments()).unwrap();
     fs::write(directory.join("web.yml"), include_str!("../../../fuzz/seeds/web_config/everything.yml"))
         .unwrap();
+
     let meanings = meanings(directory);
     fs::write(directory.join("configuration.json"), format!("{meanings:#}\n")).unwrap();
 }
@@ -236,18 +251,22 @@ fn list_key_names(yaml: &str) -> BTreeSet<String> {
 #[test]
 fn changelog_names_each_key_that_the_previous_release_refuses() {
     let (_, going_back) = include_str!("../../../CHANGELOG.md").split_once("\n## Going back\n").unwrap();
+
     let mut files = Vec::new();
     for version in released() {
-        files.push((version.file_name().unwrap().display().to_string(), read(&version.join("config.yaml"))));
+        let number = version.file_name().unwrap().display().to_string();
+        files.push((number, read(&version.join("config.yaml"))));
     }
-    files.push((
-        env!("CARGO_PKG_VERSION").to_owned(),
-        include_str!("../../../config.example.yaml").to_owned(),
-    ));
+    let example = include_str!("../../../config.example.yaml");
+    files.push((env!("CARGO_PKG_VERSION").to_owned(), example.to_owned()));
+
+    let mut new_keys = 0;
     for ((_, older), (version, newer)) in files.iter().tuple_windows() {
         let rows = going_back.lines().filter(|row| row.starts_with(&format!("| {version} |"))).join("");
         for key in &list_key_names(newer) - &list_key_names(older) {
             assert!(rows.contains(&format!("`{key}`")), "the row of {version} lacks {key}");
+            new_keys += 1;
         }
     }
+    assert!(new_keys > 0, "no version has added a key");
 }

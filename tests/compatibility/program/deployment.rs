@@ -35,6 +35,7 @@ patches:
 fn facts() -> BTreeSet<String> {
     let is_internal =
         |path: &String| ["/debian/", "/templates/", "/files/", "/ci/"].iter().any(|part| path.contains(part));
+
     let mut facts = BTreeSet::new();
     for path in files("deploy").into_iter().filter(|path| !is_internal(path)) {
         if path.starts_with("deploy/kubernetes/") {
@@ -50,13 +51,18 @@ fn add_names(path: &str, value: &Json, facts: &mut BTreeSet<String>) {
     if let Some(name) = value["name"].as_str() {
         facts.insert(format!("{path} {name}"));
     }
+
     match value {
         Json::Object(keys) => {
             for (key, value) in keys {
                 add_names(&format!("{path} {key}"), value, facts);
             }
         }
-        Json::Array(items) => items.iter().for_each(|item| add_names(path, item, facts)),
+        Json::Array(items) => {
+            for item in items {
+                add_names(path, item, facts);
+            }
+        }
         _ => {}
     }
 }
@@ -67,6 +73,7 @@ fn released_overlays_build() {
         let file = version.join("deploy.txt");
         let paths: BTreeSet<String> = read(&file).lines().map(str::to_owned).collect();
         assert_kept(&file, &paths, &facts());
+
         let Some(kubectl) = kubectl() else { continue };
         let overlays = paths.iter().filter_map(|path| path.strip_suffix("/kustomization.yaml"));
         for overlay in overlays.chain([version.join("overlay").to_str().unwrap()]) {
@@ -78,6 +85,7 @@ fn released_overlays_build() {
 #[test]
 fn chart_renders_with_released_values() {
     let Some(helm) = helm() else { return };
+
     for version in released() {
         let values = format!("--values={}", version.join("values.yaml").display());
         run(&helm, &["template", "redis-cluster-exporter", CHART, &values]);
@@ -87,7 +95,9 @@ fn chart_renders_with_released_values() {
 pub(super) fn write(directory: &Path) {
     let facts: String = facts().iter().map(|fact| format!("{fact}\n")).collect();
     fs::write(directory.join("deploy.txt"), facts).unwrap();
+
     fs::create_dir(directory.join("overlay")).unwrap();
     fs::write(directory.join("overlay/kustomization.yaml"), OVERLAY).unwrap();
+
     fs::copy(Path::new(CHART).join("values.yaml"), directory.join("values.yaml")).unwrap();
 }

@@ -23,9 +23,9 @@ struct Exception {
 }
 
 const EXCEPTIONS: [Exception; 2] = [
-    // It was a list of nodes in 0.2.0, as its name says, and became the text of one node by mistake. It is a list again.
+    // This key was a list of nodes in 0.2.0, as its name says, and the text of one node in 0.3.0 by mistake. It is a list.
     Exception { version: "0.3.0", check: "slots_uncovered", key: ".evidence.owners_with_a_script" },
-    // Its keys are the names of the settings that are risky. A backlog that would exceed the dataset is no longer advised.
+    // The keys of `settings` are the names of the risky settings. A backlog that would exceed the dataset is not advised.
     Exception { version: "0.2.0", check: "config_risky", key: ".evidence.settings.repl-backlog-size" },
 ];
 
@@ -34,7 +34,7 @@ const EXCEPTIONS: [Exception; 2] = [
 struct Finding {
     state: String,
     check: String,
-    /// Its nodes and slots, which tell it from other findings of the check.
+    /// The nodes and slots, which tell the finding from other findings of the check.
     subject: String,
     /// The finding, with the name of its type in place of each value.
     keys: Json,
@@ -48,6 +48,7 @@ fn list_states() -> BTreeMap<String, Vec<PathBuf>> {
         // Some findings need two polls.
         states.insert(state.to_string(), [from(&state.dir), from(&state.dir)].concat());
     }
+
     for (name, directory, polls) in captures::simulated_states() {
         let file = ["--config.file".into(), directory.join("config.yaml")];
         states.insert(format!("simulated/{name}"), polls.iter().flat_map(from).chain(file).collect());
@@ -60,6 +61,7 @@ fn check_state(state: &str, arguments: &[PathBuf]) -> Vec<Finding> {
     let output = program().args(["check", "--format", "json"]).args(arguments).output().unwrap();
     let report: Json = serde_json::from_slice(&output.stdout)
         .unwrap_or_else(|_| panic!("{state}: {}", String::from_utf8_lossy(&output.stderr)));
+
     let mut findings = Vec::new();
     for finding in report["clusters"][0]["findings"].as_array().unwrap() {
         let subject = &finding["subject"];
@@ -74,7 +76,7 @@ fn check_state(state: &str, arguments: &[PathBuf]) -> Vec<Finding> {
     findings
 }
 
-/// Of the items of a list, only those with different keys or types are kept.
+/// Replaces each value by the name of its type. Of the items of a list, only those with different keys or types are kept.
 fn replace_values_by_types(value: &Json) -> Json {
     match value {
         Json::Null => Json::Null,
@@ -138,35 +140,45 @@ fn is_excepted(version: &str, check: &str, lost: &str) -> bool {
 
 #[test]
 fn findings_of_released_states_keep_their_json_keys() {
-    let (states, mut now, mut failures) = (list_states(), BTreeMap::new(), Vec::new());
+    let states = list_states();
+    let mut now = BTreeMap::new();
+    let mut failures = Vec::new();
+
     for version in released() {
         let number = version_number(&version);
         let lines = read(&version.join("findings.jsonl"));
         let findings: Vec<Finding> = lines.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
         assert!(!findings.is_empty(), "{number}: no findings");
+
         for released in &findings {
             let Finding { state, check, .. } = released;
             let now = now.entry(state.clone()).or_insert_with(|| check_state(state, &states[state]));
             let lost = compare(released, now).into_iter().filter(|lost| !is_excepted(number, check, lost));
             failures.extend(lost.map(|lost| format!("{number} {state}: {check} {lost}")));
         }
+
         // A check that no longer fires anywhere would otherwise pass.
         for name in list_evidence(&findings).difference(&list_evidence(now.values().flatten())) {
             failures.push(format!("{number}: no state has the evidence {name}"));
         }
     }
+
     assert!(failures.is_empty(), "released, and different now:\n{}", failures.iter().dedup().join("\n"));
 }
 
 pub(super) fn write(directory: &Path) {
-    let (mut text, mut known) = (String::new(), BTreeSet::new());
+    let mut text = String::new();
+    let mut known = BTreeSet::new();
+
     for (state, arguments) in list_states() {
         let findings = check_state(&state, &arguments);
         // A state was recorded with many servers. One of them is enough for the same findings.
         let (_, name) = state.split_once('/').unwrap();
-        if known.insert((name.to_owned(), list_evidence(&findings))) {
+        let is_new = known.insert((name.to_owned(), list_evidence(&findings)));
+        if is_new {
             text.extend(findings.iter().map(|finding| serde_json::to_string(finding).unwrap() + "\n"));
         }
     }
+
     fs::write(directory.join("findings.jsonl"), text).unwrap();
 }

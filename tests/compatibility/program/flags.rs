@@ -20,7 +20,10 @@ fn help(command: &mut Command) -> String {
 
 /// The commands and flags in a help text, with the values that a flag can have.
 fn facts_of_help(text: &str) -> BTreeSet<String> {
-    let (mut facts, mut command, mut flag) = (BTreeSet::new(), String::new(), String::new());
+    let mut facts = BTreeSet::new();
+    let mut command = String::new();
+    let mut flag = String::new();
+
     for indented in text.lines() {
         let line = indented.trim_start();
         // A description can be wrapped before the name of a flag.
@@ -43,7 +46,7 @@ fn facts_of_help(text: &str) -> BTreeSet<String> {
     facts
 }
 
-/// The same of the command line definition, which also has hidden flags and other names.
+/// Like [`facts_of_help`], for the command line definition, which also has hidden flags and aliases.
 fn facts_of_definition(path: &str, command: &Command) -> BTreeSet<String> {
     let mut facts = BTreeSet::from([path.to_owned()]);
     for flag in command.get_arguments() {
@@ -58,6 +61,7 @@ fn facts_of_definition(path: &str, command: &Command) -> BTreeSet<String> {
             facts.insert(format!("{name}{value}"));
         }
     }
+
     for below in command.get_subcommands() {
         for name in std::iter::once(below.get_name()).chain(below.get_all_aliases()) {
             facts.extend(facts_of_definition(&format!("{path} {name}"), below));
@@ -70,13 +74,11 @@ fn facts_of_definition(path: &str, command: &Command) -> BTreeSet<String> {
 fn released_flags_are_accepted() {
     let mut definition = Cli::command();
     definition.build();
+    let now = facts_of_definition(definition.get_name(), &definition);
+
     for version in released() {
         let file = version.join("help.txt");
-        assert_kept(
-            &file,
-            &facts_of_help(&read(&file)),
-            &facts_of_definition(definition.get_name(), &definition),
-        );
+        assert_kept(&file, &facts_of_help(&read(&file)), &now);
     }
 }
 

@@ -38,13 +38,16 @@ async fn serve_result(result: Arc<PollResult>, requests: Vec<String>) -> (String
     let server = start(&[NAME], limits(), false).await;
     server.results[0].send_replace(Some(result));
     server.exporter.set_web_config_reload(&Arc::new(LastReload::new(now())));
-    // Counted, and therefore in the metrics.
+
+    // The exporter counts this request, so that the metrics have a series for it.
     assert_eq!(get(&server, "/-/ready").await.code, 200);
     let exposition = get(&server, "/metrics").await.text().to_owned();
+
     let mut responses = BTreeMap::new();
     for request in requests {
         let (method, path) = request.split_once(' ').unwrap();
         let response = ask(&server, method, path, "").await;
+
         let content_type = response.header("content-type").unwrap_or_default();
         let content = if content_type == "application/json" {
             serde_json::from_slice(&response.body).unwrap()
@@ -53,6 +56,7 @@ async fn serve_result(result: Arc<PollResult>, requests: Vec<String>) -> (String
         };
         responses.insert(request, content);
     }
+
     (exposition, responses)
 }
 
@@ -69,10 +73,13 @@ fn released_routes_respond_with_the_same_json_keys() {
     for version in released() {
         let file = version.join("http.json");
         let released: BTreeMap<String, Json> = serde_json::from_value(read_json(&file)).unwrap();
+
         let mut now = BTreeSet::new();
-        for result in [broken_cluster, || broken_cluster_on(None)] {
-            now.extend(facts_of_responses(&serve_result(result(), released.keys().cloned().collect()).1));
+        for build_result in [broken_cluster, || broken_cluster_on(None)] {
+            let (_, responses) = serve_result(build_result(), released.keys().cloned().collect());
+            now.extend(facts_of_responses(&responses));
         }
+
         assert_kept(&file, &facts_of_responses(&released), &now);
     }
 }
@@ -116,6 +123,7 @@ fn facts_of_metrics(exposition: &str) -> BTreeSet<String> {
 #[test]
 fn released_metrics_keep_type_and_labels() {
     let (exposition, _) = serve_requests(Vec::new());
+
     for version in released() {
         let file = version.join("metrics.txt");
         assert_kept(&file, &facts_of_metrics(&read(&file)), &facts_of_metrics(&exposition));
@@ -125,30 +133,38 @@ fn released_metrics_keep_type_and_labels() {
 #[test]
 fn simulated_cluster_has_every_metric() {
     let (exposition, _) = serve_requests(Vec::new());
-    let names = all_metrics().map(Metric::full_name);
-    let missing: Vec<_> = names.filter(|name| !exposition.contains(&format!("\n{name}{{"))).collect();
+
+    let names = Vec::from_iter(all_metrics().map(Metric::full_name));
+    assert!(!names.is_empty());
+
+    let missing: Vec<_> = names.iter().filter(|name| !exposition.contains(&format!("\n{name}{{"))).collect();
     assert!(missing.is_empty(), "{missing:?}");
 }
 
 /// Keeps one series of each kind.
 fn shorten(exposition: &str) -> String {
     let samples = Samples::parse(exposition).unwrap();
-    let (mut series, mut known, mut text) = (samples.iter(), BTreeSet::new(), String::new());
+    let mut series = samples.iter();
+    let mut known = BTreeSet::new();
+    let mut text = String::new();
+
     for line in exposition.lines().filter(|line| !line.starts_with("# HELP ")) {
-        let is_new = line.starts_with('#') || {
+        if !line.starts_with('#') {
             let (name, labels, _) = series.next().unwrap();
-            known.insert(fact_of_series("", name, labels))
-        };
-        if is_new {
-            text += &format!("{line}\n");
+            let is_new = known.insert(fact_of_series("", name, labels));
+            if !is_new {
+                continue;
+            }
         }
+        text += &format!("{line}\n");
     }
     text
 }
 
 pub(super) fn write(directory: &Path) {
     let (exposition, responses) = serve_requests(requests());
-    fs::write(directory.join("http.json"), format!("{:#}\n", serde_json::to_value(responses).unwrap()))
-        .unwrap();
+
+    let json = serde_json::to_value(responses).unwrap();
+    fs::write(directory.join("http.json"), format!("{json:#}\n")).unwrap();
     fs::write(directory.join("metrics.txt"), shorten(&exposition)).unwrap();
 }

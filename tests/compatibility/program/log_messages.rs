@@ -15,9 +15,13 @@ fn names() -> BTreeSet<String> {
 #[test]
 fn released_log_messages_keep_their_names() {
     // Version 0.2.0 had no names.
-    for file in released().iter().map(|version| version.join("log_messages.txt")).filter(|file| file.exists())
-    {
-        assert_kept(&file, &read(&file).lines().map(str::to_owned).collect(), &names());
+    let mut files = Vec::from_iter(released().iter().map(|version| version.join("log_messages.txt")));
+    files.retain(|file| file.exists());
+    assert!(!files.is_empty());
+
+    for file in files {
+        let released_names = read(&file).lines().map(str::to_owned).collect();
+        assert_kept(&file, &released_names, &names());
     }
 }
 

@@ -122,7 +122,8 @@ fn type_name(value: &Json) -> String {
 fn write_directory_of_this_version() {
     let version = home().join(env!("CARGO_PKG_VERSION"));
     assert!(!version.exists(), "{} exists: released versions never change", version.display());
-    // It appears when it is complete.
+
+    // The directory gets the name of the version only when it is complete.
     let new = tempfile::tempdir_in(home()).unwrap();
     configuration::write(new.path());
     settings::write(new.path());
@@ -133,10 +134,12 @@ fn write_directory_of_this_version() {
     deployment::write(new.path());
     flags::write(new.path());
     log_messages::write(new.path());
+
     fs::create_dir(new.path().join("scripts")).unwrap();
     for script in crate::common::tools::files("deploy/scripts") {
         let text = read(&Path::new(env!("CARGO_MANIFEST_DIR")).join(&script));
         fs::write(new.path().join(script.trim_start_matches("deploy/")), text).unwrap();
     }
+
     fs::rename(new.keep(), version).unwrap();
 }

@@ -69,6 +69,7 @@ fn load_case(case: &Case) -> Result<Json, String> {
     for (name, text) in &case.files {
         fs::write(directory.path().join(name), text).unwrap();
     }
+
     let file = case.files.keys().find(|name| name.starts_with("config"));
     let variables = case.environment.iter().map(|(name, value)| (format!("{PREFIX}{name}"), value.clone()));
     let sources = Sources {
@@ -78,6 +79,7 @@ fn load_case(case: &Case) -> Result<Json, String> {
         environment: variables.collect(),
     };
     let settings = describe(&load(&sources).map_err(|errors| errors.to_string())?);
+
     // Relative paths start at the directory of the file.
     let home = format!("{}/", directory.path().display());
     Ok(serde_json::from_str(&settings.to_string().replace(&home, "")).unwrap())
@@ -102,9 +104,9 @@ fn add_defaults(settings: &Json, defaults: &Json) -> Json {
     match (settings, defaults) {
         (Json::Object(settings), Json::Object(keys)) => {
             let mut all: Map<_, _> = keys.clone();
-            all.extend(
-                settings.iter().map(|(key, value)| (key.clone(), add_defaults(value, &defaults[key]))),
-            );
+            for (key, value) in settings {
+                all.insert(key.clone(), add_defaults(value, &defaults[key]));
+            }
             all.into()
         }
         (Json::Array(clusters), _) if defaults[0].is_object() => {
@@ -137,12 +139,14 @@ fn released_forms_of_settings_mean_the_same() {
             failures.extend(changes.iter().map(|change| format!("{number} {name} {change}")));
         }
     }
+
     assert!(failures.is_empty(), "released, and different now:\n{}", failures.join("\n"));
 }
 
 pub(super) fn write(directory: &Path) {
     let cases: Cases = serde_saphyr::from_str(include_str!("../../released/settings.yaml")).unwrap();
     let defaults = load_case(&cases[DEFAULTS]).unwrap();
+
     let mut accepted = Cases::new();
     for (name, case) in cases {
         // What a version refused may become valid later.
@@ -150,6 +154,7 @@ pub(super) fn write(directory: &Path) {
         let settings = if name == DEFAULTS { all } else { remove_defaults(&all, &defaults) };
         accepted.insert(name, Case { settings, ..case });
     }
-    fs::write(directory.join("settings.json"), serde_json::to_string_pretty(&accepted).unwrap() + "\n")
-        .unwrap();
+
+    let json = serde_json::to_string_pretty(&accepted).unwrap();
+    fs::write(directory.join("settings.json"), json + "\n").unwrap();
 }

@@ -27,6 +27,7 @@ struct Listing<'a> {
 pub(super) fn list_public_items(modules: &Modules) -> BTreeSet<String> {
     let mut listing = Listing { modules, lines: BTreeSet::new(), public_paths: BTreeMap::new() };
     listing.add_module(&[], "");
+
     for (module, items) in &modules.0 {
         for item in items {
             if let Item::Impl(block) = item {
@@ -34,6 +35,7 @@ pub(super) fn list_public_items(modules: &Modules) -> BTreeSet<String> {
             }
         }
     }
+
     listing.lines
 }
 
@@ -48,7 +50,7 @@ impl Listing<'_> {
                 (Item::Use(declaration), _) if is_public_reexport(module, declaration) => {
                     self.add_reexports(module, declaration, prefix);
                 }
-                // The only macro that defines public items. Their rows begin with `pub CONSTANT =`.
+                // `log_messages!` is the only macro that defines public items. Their rows begin with `pub CONSTANT =`.
                 (Item::Macro(call), _) if call.mac.path.is_ident("log_messages") => {
                     let tokens = Vec::from_iter(call.mac.tokens.clone().into_iter().map(|it| it.to_string()));
                     let names = tokens
@@ -65,15 +67,16 @@ impl Listing<'_> {
     fn add_reexports(&mut self, module: &[String], declaration: &ItemUse, prefix: &str) {
         for import in list_imports(&declaration.tree) {
             let path = format!("{prefix}{}", import.name);
-            let Some(definition) = self.modules.resolve(module, &import.path).filter(|_| import.name != "*")
-            else {
+            let is_glob = import.name == "*";
+            let definition = if is_glob { None } else { self.modules.resolve(module, &import.path) };
+            let Some(definition) = definition else {
                 self.lines.insert(path);
                 continue;
             };
+
             for item in self.modules.find_items(&definition) {
-                if describe_item(item)
-                    .is_some_and(|(_, visibility, attributes)| is_public(visibility, attributes))
-                {
+                let Some((_, visibility, attributes)) = describe_item(item) else { continue };
+                if is_public(visibility, attributes) {
                     self.add_item(item, definition.clone(), &path);
                 }
             }
@@ -125,6 +128,7 @@ impl Listing<'_> {
         if is_hidden(&block.attrs) {
             return;
         }
+
         let endings = match &block.trait_ {
             Some((_, name, _)) => {
                 Vec::from_iter(self.format_path(module, name).map(|name| format!(": {name}")))
@@ -142,6 +146,7 @@ impl Listing<'_> {
         if definition.is_some_and(|definition| !self.public_paths.contains_key(&definition)) {
             return None;
         }
+
         let last = path.segments.last()?;
         let mut types = Vec::new();
         if let PathArguments::AngleBracketed(arguments) = &last.arguments {
@@ -151,6 +156,7 @@ impl Listing<'_> {
                 }
             }
         }
+
         Some(if types.is_empty() {
             last.ident.to_string()
         } else {

@@ -34,13 +34,16 @@ fn read_released_items() -> BTreeSet<String> {
     for file in files.filter(|file| file.exists()) {
         items.extend(fs::read_to_string(file).unwrap().lines().map(str::to_owned));
     }
+
     assert!(!items.is_empty());
     items
 }
 
 #[test]
 fn library_has_no_new_public_item() {
-    let (released, now) = (read_released_items(), list_items_of_library());
+    let released = read_released_items();
+    let now = list_items_of_library();
+
     let new = Vec::from_iter(now.difference(&released).filter(|item| !ADDED.contains(&item.as_str())));
     assert!(
         new.is_empty(),
@@ -50,7 +53,9 @@ fn library_has_no_new_public_item() {
 
 #[test]
 fn released_items_are_still_public() {
-    let (released, now) = (read_released_items(), list_items_of_library());
+    let released = read_released_items();
+    let now = list_items_of_library();
+
     let missing = Vec::from_iter(released.difference(&now));
     assert!(missing.is_empty(), "released, and now hidden or missing: {missing:#?}");
 }
@@ -80,6 +85,9 @@ fn items_count_only_if_users_can_see_them() {
         mod namesake { struct Inner; impl Inner { pub fn other() {} } }";
     let directory = tempfile::tempdir().unwrap();
     fs::write(directory.path().join("lib.rs"), SOURCE).unwrap();
+
+    let items = list_public_items(&Modules::read(directory.path()));
+
     let expected = [
         "open",
         "open::Mode",
@@ -92,7 +100,7 @@ fn items_count_only_if_users_can_see_them() {
         "open::Outer::shown",
         "open::shown",
     ];
-    assert_eq!(Vec::from_iter(list_public_items(&Modules::read(directory.path()))), expected);
+    assert_eq!(Vec::from_iter(items), expected);
 }
 
 /// Adds the list to the directory of this version. `scripts/release` runs it.
@@ -101,5 +109,7 @@ fn items_count_only_if_users_can_see_them() {
 fn write_public_items_of_this_version() {
     let file = home().join(env!("CARGO_PKG_VERSION")).join(FILE);
     assert!(!file.exists(), "{} exists: released versions never change", file.display());
-    fs::write(file, String::from_iter(list_items_of_library().into_iter().map(|item| item + "\n"))).unwrap();
+
+    let text = String::from_iter(list_items_of_library().into_iter().map(|item| item + "\n"));
+    fs::write(file, text).unwrap();
 }

@@ -29,13 +29,15 @@ impl Modules {
     pub(super) fn read(source: &Path) -> Self {
         let mut modules = Self(BTreeMap::new());
         modules.add(source, Vec::new(), parse_file(&source.join("lib.rs")));
+
         for entry in fs::read_dir(source).unwrap().map(Result::unwrap) {
-            let (root, name) =
-                (entry.path().join("lib.rs"), format!("{INTERNAL}{}", entry.file_name().display()));
+            let root = entry.path().join("lib.rs");
+            let name = format!("{INTERNAL}{}", entry.file_name().display());
             if root.exists() {
                 modules.add(&entry.path(), vec![name], parse_file(&root));
             }
         }
+
         modules
     }
 
@@ -45,6 +47,7 @@ impl Modules {
             if has_attribute(&module.attrs, "cfg", "test") {
                 continue;
             }
+
             let name = module.ident.to_string();
             let content = match &module.content {
                 Some((_, content)) => content.clone(),
@@ -52,6 +55,7 @@ impl Modules {
             };
             self.add(&directory.join(&name), append(&path, &name), content);
         }
+
         self.0.insert(path, items);
     }
 
@@ -86,15 +90,18 @@ impl Modules {
         if !self.find_items(&path).is_empty() {
             return Some(path);
         }
+
         let mut imports = Vec::new();
         for item in self.0.get(module)? {
             if let Item::Use(declaration) = item {
                 imports.extend(list_imports(&declaration.tree));
             }
         }
+
         if let Some(import) = imports.iter().find(|import| import.name == name) {
             return self.resolve_within(module, &import.path, depth);
         }
+
         let mut globs = imports.iter().filter(|import| import.name == "*" && import.path[0] != name);
         globs.find_map(|glob| self.resolve_within(module, &append(&glob.path, name), depth))
     }
@@ -150,8 +157,8 @@ pub(super) fn list_arguments(attributes: &[Attribute], name: &str) -> Vec<String
     let mut arguments = Vec::new();
     for list in attributes.iter().filter_map(|attribute| attribute.meta.require_list().ok()) {
         if list.path.is_ident(name) {
-            arguments
-                .extend(list.tokens.to_string().replace(' ', "").split_terminator(',').map(str::to_owned));
+            let text = list.tokens.to_string().replace(' ', "");
+            arguments.extend(text.split_terminator(',').map(str::to_owned));
         }
     }
     arguments
