@@ -6,7 +6,7 @@ use std::fs;
 use super::harness::{
     Client, Fault, Operator, Running, await_info, boot, count_keys, cut_link, setting, write_keys,
 };
-use crate::common::real_servers::{Cluster, await_that, id, set, signal};
+use crate::common::real_servers::{Cluster, await_that, field, id, set, signal};
 
 /// The slot of the tag `b`, which the first of three primaries owns.
 const SLOT: &str = "3300";
@@ -17,23 +17,26 @@ const KEYS: usize = 60_000;
 /// What happens to the primary that gets the keys.
 #[derive(Clone, Copy, Debug)]
 enum Disturbance {
-    /// It crashes, and its replica takes over.
+    /// The primary crashes, and its replica takes over.
     Crash,
     Flush,
-    /// Its replica takes over although it runs.
+    /// The replica takes over although the primary runs.
     Takeover,
 }
 
 /// Stops `repair` as soon as the primary of a shard has got keys, disturbs that shard, and lets `repair` continue.
 fn disturb(cluster: &Cluster, running: &Running, shard: usize, disturbance: Disturbance) {
-    let (primary, replica) = (cluster.primary(shard), cluster.replica(shard));
+    let primary = cluster.primary(shard);
+    let replica = cluster.replica(shard);
     let mut client = Client::new(primary);
     await_that("keys arrive", || {
         let has_keys = (0..2000).any(|_| client.send("DBSIZE") != redis::Value::Int(0));
         has_keys || running.printed().contains("Failed")
     });
+
     signal(running.id(), "STOP");
     assert!(count_keys(cluster, primary) < KEYS, "the operation has ended before its disturbance");
+
     match disturbance {
         Disturbance::Crash => cluster.kill(primary),
         Disturbance::Flush => assert_eq!(cluster.cli(primary, &["FLUSHALL"]), "OK"),
@@ -42,18 +45,24 @@ fn disturb(cluster: &Cluster, running: &Running, shard: usize, disturbance: Dist
             await_info(cluster, primary, "role", "slave");
         }
     }
+
     signal(running.id(), "CONT");
 }
 
-/// The keys of the node that is the primary of a shard after a disturbance.
+/// Counts the keys of the node that is the primary of a shard after a disturbance.
 fn count_served(cluster: &Cluster, shard: usize, disturbance: Disturbance) -> usize {
-    let is_replaced = !matches!(disturbance, Disturbance::Flush);
-    count_keys(cluster, if is_replaced { cluster.replica(shard) } else { cluster.primary(shard) })
+    let primary = match disturbance {
+        Disturbance::Flush => cluster.primary(shard),
+        Disturbance::Crash | Disturbance::Takeover => cluster.replica(shard),
+    };
+    count_keys(cluster, primary)
 }
 
 fn boot_linked() -> Cluster {
     let cluster = boot(Cluster::of(3, 1).conf("enable-debug-command yes"));
-    (0..3).for_each(|shard| await_info(&cluster, cluster.replica(shard), "master_link_status", "up"));
+    for shard in 0..3 {
+        await_info(&cluster, cluster.replica(shard), "master_link_status", "up");
+    }
     cluster
 }
 
@@ -61,14 +70,18 @@ fn boot_linked() -> Cluster {
 fn restore_into_a_disturbed_shard_fails_and_its_way_forward_finishes_it() {
     skip_without_server!();
     for disturbance in [Disturbance::Crash, Disturbance::Flush, Disturbance::Takeover] {
-        let (cluster, operator) = (boot_linked(), Operator::new());
+        let cluster = boot_linked();
+        let operator = Operator::new();
         let node = cluster.primary(0);
         write_keys(&cluster, node, "b", "", KEYS);
         operator.run(&format!("save {node} keys --yes")).expect(0, "Saved 60,000 keys");
         assert_eq!(cluster.cli(node, &["FLUSHALL"]), "OK");
+
         let running = operator.start(&format!("restore keys {node} --yes"));
         disturb(&cluster, &running, 0, disturbance);
-        operator.follow_way_forward(&running.wait().expect(1, "Way forward"));
+        let printed = running.wait().expect(1, "Way forward");
+        operator.follow_way_forward(&printed);
+
         assert_eq!(count_served(&cluster, 0, disturbance), KEYS, "{disturbance:?}");
     }
 }
@@ -77,15 +90,17 @@ fn restore_into_a_disturbed_shard_fails_and_its_way_forward_finishes_it() {
 fn orphans_outlast_a_disturbance_of_their_owner() {
     skip_without_server!();
     for disturbance in [Disturbance::Crash, Disturbance::Flush] {
-        let (cluster, operator) = (boot_linked(), Operator::new());
+        let cluster = boot_linked();
+        let operator = Operator::new();
         assert_eq!(cluster.cli(cluster.primary(1), &["DEBUG", "POPULATE", &KEYS.to_string(), "{b}"]), "OK");
+
         let running = operator.start(&format!("move-orphans {} --yes", cluster.primary(1)));
         disturb(&cluster, &running, 0, disturbance);
-        operator.follow_way_forward(&running.wait().expect(1, "Way forward"));
-        assert_eq!(
-            (count_served(&cluster, 0, disturbance), count_keys(&cluster, cluster.primary(1))),
-            (KEYS, 0)
-        );
+        let printed = running.wait().expect(1, "Way forward");
+        operator.follow_way_forward(&printed);
+
+        assert_eq!(count_served(&cluster, 0, disturbance), KEYS);
+        assert_eq!(count_keys(&cluster, cluster.primary(1)), 0);
     }
 }
 
@@ -93,17 +108,21 @@ fn orphans_outlast_a_disturbance_of_their_owner() {
 fn orphans_stay_while_the_replica_of_their_owner_lags() {
     skip_without_server!();
     let cluster = boot(Cluster::of(3, 1).conf("enable-debug-command yes"));
-    let (node, operator) = (cluster.primary(1), Operator::new());
+    let node = cluster.primary(1);
+    let operator = Operator::new();
     await_info(&cluster, cluster.replica(0), "master_link_status", "up");
     assert_eq!(cluster.cli(node, &["DEBUG", "POPULATE", "100", "{b}"]), "OK");
-    // A replica that pauses writes applies none of its primary, and is not flagged.
+
+    // A replica that pauses writes applies no writes of its primary, and is not flagged.
     assert_eq!(cluster.cli(cluster.replica(0), &["CLIENT", "PAUSE", "80000", "WRITE"]), "OK");
     await_that("the replica has acknowledged data", || {
         write_keys(&cluster, cluster.primary(0), "f", "", 1);
         cluster.cli(cluster.primary(0), &["INFO"]).contains("state=online")
     });
+
     let printed = operator.run(&format!("move-orphans {node} --yes")).expect(1, "No further key is deleted");
     assert_eq!(count_keys(&cluster, node), 100);
+
     assert_eq!(cluster.cli(cluster.replica(0), &["CLIENT", "UNPAUSE"]), "OK");
     operator.follow_way_forward(&printed);
     assert_eq!(count_keys(&cluster, node), 0);
@@ -113,58 +132,73 @@ fn orphans_stay_while_the_replica_of_their_owner_lags() {
 fn migration_outlasts_a_disturbance_of_its_target() {
     skip_without_server!();
     for disturbance in [Disturbance::Crash, Disturbance::Flush] {
-        let (cluster, operator) = (boot_linked(), Operator::new());
-        let (owner, target) = (cluster.primary(0), cluster.primary(1));
+        let cluster = boot_linked();
+        let operator = Operator::new();
+        let owner = cluster.primary(0);
+        let target = cluster.primary(1);
         write_keys(&cluster, owner, "b", "", KEYS);
-        assert_eq!(
-            cluster.cli(owner, &["CLUSTER", "SETSLOT", SLOT, "MIGRATING", &id(&cluster, target)]),
-            "OK"
-        );
+        let target_id = id(&cluster, target);
+        assert_eq!(cluster.cli(owner, &["CLUSTER", "SETSLOT", SLOT, "MIGRATING", &target_id]), "OK");
+
         let running = operator.start(&format!("close-slots {owner} {target} --yes"));
         disturb(&cluster, &running, 1, disturbance);
-        operator.follow_way_forward(&running.wait().expect(1, "Way forward"));
-        assert_eq!((count_served(&cluster, 1, disturbance), count_keys(&cluster, owner)), (KEYS, 0));
+        let printed = running.wait().expect(1, "Way forward");
+        operator.follow_way_forward(&printed);
+
+        assert_eq!(count_served(&cluster, 1, disturbance), KEYS);
+        assert_eq!(count_keys(&cluster, owner), 0);
     }
 }
 
 #[test]
 fn rejoin_whose_primary_is_flushed_keeps_the_keys_in_its_file() {
     skip_without_server!();
-    let (cluster, operator) = (boot_linked(), Operator::new());
-    let (primary, replica) = (cluster.primary(0), cluster.replica(0));
+    let cluster = boot_linked();
+    let operator = Operator::new();
+    let primary = cluster.primary(0);
+    let replica = cluster.replica(0);
+
     cluster.all(&["CONFIG", "SET", "cluster-replica-no-failover", "yes"]);
     write_keys(&cluster, primary, "b", "", KEYS);
     await_that("the replica has the keys", || count_keys(&cluster, replica) == KEYS);
     cut_link(&cluster, replica);
     fs::remove_file(cluster.file(primary, "dump.rdb")).unwrap_or_default();
     Fault::Killed.apply(&cluster, primary).bring_back();
+
     operator.run(&format!("hold {primary} --yes")).expect(0, "holds back");
     set(&cluster, replica, "masterauth", "");
+
     let running = operator.start(&format!("rejoin {replica} --yes"));
     disturb(&cluster, &running, 0, Disturbance::Flush);
-    operator.follow_way_forward(&running.wait().expect(1, "was flushed meanwhile"));
-    assert_eq!(
-        (count_keys(&cluster, primary), setting(&cluster, primary, "repl-diskless-sync-delay")),
-        (KEYS, "0".to_owned())
-    );
+    let printed = running.wait().expect(1, "was flushed meanwhile");
+    operator.follow_way_forward(&printed);
+
+    assert_eq!(count_keys(&cluster, primary), KEYS);
+    assert_eq!(setting(&cluster, primary, "repl-diskless-sync-delay"), "0");
 }
 
 #[test]
 fn operations_that_only_read_fail_if_the_dataset_vanishes() {
     skip_without_server!();
-    let (cluster, operator) = (boot_linked(), Operator::new());
-    let (primary, replica) = (cluster.primary(0), cluster.replica(0));
+    let cluster = boot_linked();
+    let operator = Operator::new();
+    let primary = cluster.primary(0);
+    let replica = cluster.replica(0);
     write_keys(&cluster, primary, "b", "", 200);
-    let process = crate::common::real_servers::field(&cluster.cli(replica, &["INFO"]), "run_id").unwrap();
+
+    let process = field(&cluster.cli(replica, &["INFO"]), "run_id").unwrap();
     let mut waiting = operator.start(&format!("wait {replica} --old-process {process} --seed {primary}"));
     waiting.await_text("Waiting for");
-    let saves = [format!("save {primary} keys"), format!("save {primary}")]
-        .map(|call| operator.start_until_question(&call));
+
+    let save_to_file = operator.start_until_question(&format!("save {primary} keys"));
+    let save_on_server = operator.start_until_question(&format!("save {primary}"));
+
     assert_eq!(cluster.cli(primary, &["FLUSHALL"]), "OK");
-    for save in saves {
+    for save in [save_to_file, save_on_server] {
         save.agree().expect(1, "was flushed meanwhile");
     }
     assert!(!operator.path("keys").exists());
+
     Fault::Killed.apply(&cluster, replica).bring_back();
     waiting.wait().expect(1, "was flushed meanwhile");
 }
@@ -172,13 +206,17 @@ fn operations_that_only_read_fail_if_the_dataset_vanishes() {
 #[test]
 fn handover_fails_if_the_announced_keys_are_gone_before_the_answer() {
     skip_without_server!();
-    let (cluster, operator) = (boot_linked(), Operator::new());
-    let (primary, replica) = (cluster.primary(0), cluster.replica(0));
+    let cluster = boot_linked();
+    let operator = Operator::new();
+    let primary = cluster.primary(0);
+    let replica = cluster.replica(0);
     write_keys(&cluster, primary, "b", "", 200);
     await_that("the replica has the keys", || count_keys(&cluster, replica) == 200);
+
     let question = operator.start_until_question(&format!("promote {replica}"));
     assert_eq!(cluster.cli(primary, &["FLUSHALL"]), "OK");
     await_that("the replica is flushed", || count_keys(&cluster, replica) == 0);
+
     question.agree().expect(1, "was flushed meanwhile");
     await_info(&cluster, replica, "role", "slave");
 }
@@ -186,11 +224,14 @@ fn handover_fails_if_the_announced_keys_are_gone_before_the_answer() {
 #[test]
 fn migration_to_another_target_is_not_reported_as_finished() {
     skip_without_server!();
-    let (cluster, operator) = (boot(Cluster::of(3, 0)), Operator::new());
+    let cluster = boot(Cluster::of(3, 0));
+    let operator = Operator::new();
     let [owner, target, other] = [0, 1, 2].map(|shard| cluster.primary(shard));
     assert_eq!(cluster.cli(owner, &["CLUSTER", "SETSLOT", SLOT, "MIGRATING", &id(&cluster, target)]), "OK");
+
     let wrong = format!("close-slots {owner} {other} --yes");
     operator.run(&wrong).expect(1, &format!("Run `repair close-slots {owner} {target}` instead."));
+
     operator.run(&format!("close-slots {owner} {target} --yes")).expect(0, "No slot is open");
     operator.run(&wrong).expect(0, "No slot is open");
 }
@@ -199,12 +240,15 @@ fn migration_to_another_target_is_not_reported_as_finished() {
 fn no_operation_succeeds_if_its_node_crashes_after_the_question() {
     skip_without_server!();
     let mut cluster = boot_linked();
-    let (new, operator) = (cluster.add(), Operator::new());
+    let new = cluster.add();
+    let operator = Operator::new();
     let [node, other, third] = [0, 1, 2].map(|shard| cluster.primary(shard));
-    let (replica, ghost) = (cluster.replica(0), id(&cluster, cluster.replica(2)));
+    let replica = cluster.replica(0);
+    let ghost = id(&cluster, cluster.replica(2));
     cluster.kill(cluster.replica(2));
     let library = "#!lua name=shop\nredis.register_function('one', function() return 1 end)";
     assert_eq!(cluster.cli(other, &["FUNCTION", "LOAD", library]), "shop");
+
     let mut questions = vec![operator.start_until_question(&format!("promote {replica}"))];
     assert_eq!(cluster.cli(node, &["CLUSTER", "SETSLOT", SLOT, "MIGRATING", &id(&cluster, other)]), "OK");
     for call in [
@@ -217,15 +261,27 @@ fn no_operation_succeeds_if_its_node_crashes_after_the_question() {
     ] {
         questions.push(operator.start_until_question(&format!("{call} --seed {third}")));
     }
+
     operator.run(&format!("hold {node} --yes")).expect(0, "holds back");
     questions.push(operator.start_until_question(&format!("release {node}")));
+
     await_that("no node lists the slot", || {
-        let running = cluster.nodes()[..5].iter();
-        running.filter(|it| cluster.cli(it, &["CLUSTER", "DELSLOTS", "7"]) == "OK").count() == 0
+        let mut is_listed = false;
+        for running in &cluster.nodes()[..5] {
+            let reply = cluster.cli(running, &["CLUSTER", "DELSLOTS", "7"]);
+            is_listed |= reply == "OK";
+        }
+        !is_listed
     });
     questions.push(operator.start_until_question(&format!("assign 7 --to {node} --seed {third}")));
-    [replica, node].into_iter().for_each(|node| cluster.kill(node));
-    questions.iter_mut().for_each(|question| question.answer("y"));
+
+    for node in [replica, node] {
+        cluster.kill(node);
+    }
+    for question in &mut questions {
+        question.answer("y");
+    }
+
     for question in questions {
         question.wait().expect(1, "Way forward");
     }
@@ -234,28 +290,39 @@ fn no_operation_succeeds_if_its_node_crashes_after_the_question() {
 #[test]
 fn resync_fails_if_the_primary_is_flushed_meanwhile() {
     skip_without_server!();
-    let (cluster, operator) = (boot_linked(), Operator::new());
-    let (primary, replica) = (cluster.primary(0), cluster.replica(0));
+    let cluster = boot_linked();
+    let operator = Operator::new();
+    let primary = cluster.primary(0);
+    let replica = cluster.replica(0);
     write_keys(&cluster, primary, "b", "", 20);
+
     assert_eq!(cluster.cli(primary, &["ACL", "SETUSER", "default", "-psync"]), "OK");
     cluster.cli(primary, &["CLIENT", "KILL", "TYPE", "replica"]);
     await_that("it uses SYNC", || cluster.cli(primary, &["INFO"]).contains("state=online,offset=0,"));
     await_info(&cluster, replica, "master_link_status", "up");
+
     assert_eq!(cluster.cli(primary, &["ACL", "SETUSER", "default", "+psync"]), "OK");
     set(&cluster, primary, "repl-diskless-sync-delay", "200");
+
     let running = operator.start(&format!("resync {replica} --yes"));
     await_that("the replica waits", || cluster.cli(primary, &["INFO"]).contains("state=wait_bgsave"));
     assert_eq!(cluster.cli(primary, &["FLUSHALL"]), "OK");
     set(&cluster, primary, "repl-diskless-sync-delay", "0");
-    operator.follow_way_forward(&running.wait().expect(1, "was flushed meanwhile"));
+
+    let printed = running.wait().expect(1, "was flushed meanwhile");
+    operator.follow_way_forward(&printed);
 }
 
 #[test]
 fn aof_that_grows_after_the_question_is_not_cut() {
-    let (operator, flush) = (Operator::new(), "*1\r\n$8\r\nFLUSHALL\r\n");
+    let operator = Operator::new();
+    let flush = "*1\r\n$8\r\nFLUSHALL\r\n";
     fs::write(operator.path("copy.aof"), flush).unwrap();
+
     let question = operator.start_until_question("cut-aof copy.aof --flushes 1");
     fs::write(operator.path("copy.aof"), flush.repeat(2)).unwrap();
+
     question.agree().expect(1, "A running server writes");
+
     assert_eq!(fs::read_to_string(operator.path("copy.aof")).unwrap(), flush.repeat(2));
 }

@@ -17,8 +17,11 @@ fn keys_of_every_kind_come_back_unchanged() {
     let shape =
         if has_databases() { Cluster::of(3, 0).conf("cluster-databases 4") } else { Cluster::of(3, 0) };
     let cluster = boot(shape);
-    let (node, seed, operator) = (cluster.primary(0), cluster.primary(1), Operator::new());
+    let node = cluster.primary(0);
+    let seed = cluster.primary(1);
+    let operator = Operator::new();
     let mut client = Client::new(node);
+
     write_keys(&cluster, node, "b", "plain", 3000);
     client.send(b"SET {b}\xff\0\r\n' \x00\xfe\r\nerrorstat_x:count=1\r\n");
     client.send("SET {b}expiring value PXAT 4102444800000");
@@ -28,14 +31,19 @@ fn keys_of_every_kind_come_back_unchanged() {
     let has_field_expiry = client.try_send("HPEXPIREAT {b}hash 4102444800000 FIELDS 1 field").is_ok();
     let library = "#!lua name=shop\nredis.register_function('one', function() return 1 end)";
     assert_eq!(cluster.cli(node, &["FUNCTION", "LOAD", library]), "shop");
+
     let mut reads: Vec<&[u8]> = vec![
         b"GET {b}\xff\0\r\n'",
         b"PEXPIRETIME {b}expiring",
         b"STRLEN {b}large",
         b"XPENDING {b}stream readers",
+        b"DBSIZE",
+        b"GET {b}plain3000",
+        b"FCALL one 0",
     ];
-    reads.extend([&b"DBSIZE"[..], b"GET {b}plain3000", b"FCALL one 0"]);
-    reads.extend(has_field_expiry.then_some(&b"HPEXPIRETIME {b}hash FIELDS 1 field"[..]));
+    if has_field_expiry {
+        reads.push(b"HPEXPIRETIME {b}hash FIELDS 1 field");
+    }
     if has_databases() {
         assert_eq!(cluster.cli(node, &["-n", "2", "SET", "{b}numbered", "two"]), "OK");
         reads.extend([&b"SELECT 2"[..], b"GET {b}numbered", b"DBSIZE", b"SELECT 0"]);
@@ -46,11 +54,14 @@ fn keys_of_every_kind_come_back_unchanged() {
     operator.run(&format!("save {node} keys --dry-run")).expect(0, "Dry run");
     operator.run(&format!("save {node} keys --yes")).expect(0, "Saved 3,00");
     assert_eq!(fs::metadata(operator.path("keys")).unwrap().permissions().mode() & 0o777, 0o600);
+
     operator.run(&format!("save {node} keys --yes")).expect(0, "The earlier file is kept as keys.earlier-");
     fs::write(operator.path("notes"), "of a person").unwrap();
     operator.run(&format!("save {node} notes --yes")).expect(1, "notes exists already");
+
     client.send("FLUSHALL");
     operator.run(&format!("save {node} keys --yes")).expect(1, "is far smaller than the earlier keys");
+
     client.send("FUNCTION FLUSH");
     let errors = list_errors(&cluster);
     operator.run(&format!("restore keys {seed} --dry-run")).expect(0, "keys is complete");
@@ -67,7 +78,8 @@ fn keys_of_every_kind_come_back_unchanged() {
     let mut pipe = Command::new(cli_program());
     pipe.args(["-u", &format!("redis://{}", server.address), "--pipe"])
         .stdin(File::open(operator.path("keys")).unwrap());
-    assert!(pipe.output().unwrap().status.success());
+    let piped = pipe.output().unwrap();
+    assert!(piped.status.success());
     assert_eq!(read_all(&mut Client::new(&server.address)), before);
     assert_eq!(cli(&server.address, None, &["GET", "{b}plain1"]), "value1");
 }
@@ -76,9 +88,12 @@ fn keys_of_every_kind_come_back_unchanged() {
 fn damaged_file_changes_nothing_that_is_not_reported() {
     skip_without_server!();
     let cluster = boot(Cluster::of(3, 0));
-    let (node, operator) = (cluster.primary(0), Operator::new());
+    let node = cluster.primary(0);
+    let operator = Operator::new();
+
     operator.run(&format!("save {node} empty --yes")).expect(0, "has no keys");
     operator.run(&format!("restore empty {node} --yes")).expect(0, "0 keys restored");
+
     write_keys(&cluster, node, "b", "", 10_000);
     let output = operator.command(&format!("save {node} - --yes")).output().unwrap();
     assert!(output.status.success());
@@ -87,7 +102,8 @@ fn damaged_file_changes_nothing_that_is_not_reported() {
 
     let last_command = whole.windows(4).rposition(|bytes| bytes == b"*2\r\n").unwrap();
     let mut renamed = whole.clone();
-    renamed[whole.windows(3).rposition(|bytes| bytes == b"{b}").unwrap() + 1] = b'c';
+    let last_tag = whole.windows(3).rposition(|bytes| bytes == b"{b}").unwrap();
+    renamed[last_tag + 1] = b'c';
     for (bytes, text) in [
         (&whole[..last_command], "is cut off"),
         (&whole[..whole.len() - 1], "is cut off"),
@@ -100,6 +116,7 @@ fn damaged_file_changes_nothing_that_is_not_reported() {
         fs::write(operator.path("bad"), bytes).unwrap();
         operator.run(&format!("restore bad {node} --yes")).expect(4, text);
     }
+
     let run_with_input = |bytes: &[u8], flag: &str| {
         fs::write(operator.path("input"), bytes).unwrap();
         operator.run_with_input(&format!("restore - {node} {flag}"), "input")
@@ -117,26 +134,30 @@ fn damaged_file_changes_nothing_that_is_not_reported() {
 fn released_file_is_restored() {
     skip_without_server!();
     let cluster = boot(Cluster::of(3, 0));
+
     let restored = Operator::new().run(&format!("restore {RELEASED} {} --yes", cluster.primary(0)));
     restored.expect(0, "3 keys restored, 1 expired, 1 function library loaded.");
+
     assert_eq!(cluster.cli(cluster.primary(0), &["GET", "{b}text"]), "value");
     assert_eq!(cluster.cli(cluster.primary(1), &["PEXPIRETIME", "{c}expiring"]), "4102444800000");
-    assert_eq!(
-        Client::new(cluster.primary(2)).send(b"HGET {a}\xff\r\n field"),
-        Value::BulkString(b"value".to_vec())
-    );
+    let binary_value = Client::new(cluster.primary(2)).send(b"HGET {a}\xff\r\n field");
+    assert_eq!(binary_value, Value::BulkString(b"value".to_vec()));
     assert_eq!(cluster.cli(cluster.primary(2), &["FCALL", "one", "0"]), "1");
 }
 
 #[test]
 fn released_file_with_an_origin_shows_it() {
     skip_without_server!();
-    let (cluster, operator) = (boot(Cluster::of(3, 0)), Operator::new());
+    let cluster = boot(Cluster::of(3, 0));
+    let operator = Operator::new();
     let file = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/keys-1-origin.resp");
+
     let call = format!("restore {file} {} --yes", cluster.primary(0));
     let printed = operator.run(&call).expect(0, "2 keys restored");
     assert!(printed.contains(" of the cluster shop on 2026-12-31 at "), "{printed}");
+
     assert_eq!(cluster.cli(cluster.primary(0), &["GET", "{b}text"]), "value");
+
     operator.run(&call).expect(1, "are from another cluster");
 }
 
@@ -146,8 +167,10 @@ fn file_of_version_0_6_0_is_restored_into_any_cluster() {
     let cluster = boot(Cluster::of(3, 0));
     let file = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/0.6.0/keys.resp");
     write_keys(&cluster, cluster.primary(0), "b", "own", 10);
+
     let restored = Operator::new().run(&format!("restore {file} {} --yes", cluster.primary(0)));
     restored.expect(0, "4 keys restored, 1 function library loaded.");
+
     assert_eq!(cluster.cli(cluster.primary(1), &["PEXPIRETIME", "{c}expiring"]), "4102444800000");
     assert_eq!(cluster.cli(cluster.primary(2), &["LRANGE", "{a}list", "0", "-1"]), "one\ntwo");
 }
@@ -158,6 +181,7 @@ fn released_files_with_an_origin_are_restored_into_an_empty_cluster() {
     for version in ["0.7.0", "0.8.0", "0.9.0", "0.10.0"] {
         let cluster = boot(Cluster::of(3, 0));
         let file = format!("{}/tests/released/{version}/keys.resp", env!("CARGO_MANIFEST_DIR"));
+
         let restored = Operator::new().run(&format!("restore {file} {} --yes", cluster.primary(0)));
         restored.expect(0, "4 keys restored, 1 function library loaded.");
     }

@@ -35,8 +35,12 @@ fn boot_with_last_copy(settings: &str) -> Cluster {
 
 fn unassign(cluster: &Cluster, slot: &str) {
     await_that("no node knows an owner", || {
-        let replies = cluster.nodes().iter().map(|node| cluster.cli(node, &["CLUSTER", "DELSLOTS", slot]));
-        Vec::from_iter(replies).iter().all(|reply| reply != "OK")
+        let mut had_owner = false;
+        for node in cluster.nodes() {
+            let reply = cluster.cli(node, &["CLUSTER", "DELSLOTS", slot]);
+            had_owner |= reply == "OK";
+        }
+        !had_owner
     });
 }
 
@@ -133,7 +137,8 @@ fn rejoin_saves_keys_in_unassigned_slots_and_ends_the_hold() {
     assert_eq!(count_keys(&cluster, replica), 0);
     if is_hiding {
         let directory = cluster.file(replica, "appendonlydir");
-        assert!(printed.contains("Read 20 keys") && printed.contains(&directory), "{printed}");
+        assert!(printed.contains("Read 20 keys"), "{printed}");
+        assert!(printed.contains(&directory), "{printed}");
         let copy = Standalone::with_files(Path::new(&directory).parent().unwrap());
         assert_eq!(cli(&copy.address, None, &["DBSIZE"]), "30");
     } else {

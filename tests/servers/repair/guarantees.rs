@@ -14,20 +14,22 @@ const DELAY: &str = "repl-diskless-sync-delay";
 #[test]
 fn keys_never_go_to_another_cluster_than_the_named_one_or_that_of_their_file() {
     skip_without_server!();
-    let [own, other] = [(); 2].map(|()| boot(Cluster::of(3, 0)));
-    let (node, stranger, operator) = (own.primary(0), other.primary(0), Operator::new());
+    let own = boot(Cluster::of(3, 0));
+    let other = boot(Cluster::of(3, 0));
+    let node = own.primary(0);
+    let stranger = other.primary(0);
+    let operator = Operator::new();
     write_keys(&own, node, "b", "own", 70);
     write_keys(&other, stranger, "b", "other", 50);
     operator.run(&format!("save {node} keys --yes --cluster.name shop")).expect(0, "Cluster: shop, 3 nodes");
+
     let restore = |seed: &str, flags: &str| operator.run(&format!("restore keys {seed} {flags} --yes"));
     restore(node, "").expect(0, &format!("saved from {node} of the cluster shop on 20"));
     restore(stranger, "").expect(1, "from the 50 keys of this one. To go on nevertheless, add --accept-risk");
     restore(node, &format!("--seed {stranger}")).expect(1, "does not belong to the cluster");
-    std::fs::write(
-        operator.path("config.yaml"),
-        format!("clusters: [{{ name: shop, seeds: ['{stranger}'] }}]"),
-    )
-    .unwrap();
+
+    let config = format!("clusters: [{{ name: shop, seeds: ['{stranger}'] }}]");
+    std::fs::write(operator.path("config.yaml"), config).unwrap();
     restore(node, "--config.file config.yaml").expect(1, "does not belong to the cluster");
     operator.run(&format!("hold {node} --config.file config.yaml --yes")).expect(1, "does not belong");
     assert_eq!(count_keys(&other, stranger), 50);
@@ -37,6 +39,7 @@ fn keys_never_go_to_another_cluster_than_the_named_one_or_that_of_their_file() {
         other.all(&["FLUSHALL"]);
         write_keys(&other, stranger, "b", "other", 50);
     }
+
     other.all(&["FLUSHALL"]);
     restore(stranger, "").expect(0, "this one is empty");
 }
@@ -45,9 +48,13 @@ fn keys_never_go_to_another_cluster_than_the_named_one_or_that_of_their_file() {
 fn dry_run_ends_no_hold_and_a_replica_gets_one_only_on_request() {
     skip_without_server!();
     let cluster = boot(Cluster::of(3, 1));
-    let (primary, replica, operator) = (cluster.primary(0), cluster.replica(0), Operator::new());
+    let primary = cluster.primary(0);
+    let replica = cluster.replica(0);
+    let operator = Operator::new();
+
     operator.run(&format!("hold {replica} --yes")).expect(1, &format!("`repair hold {primary}` instead"));
     operator.run(&format!("hold {replica} --yes --accept-risk")).expect(0, "Caution: ");
+
     operator.run(&format!("promote {primary} --primary-is-emptied --dry-run")).expect(0, "Dry run");
     assert_ne!(setting(&cluster, replica, DELAY), "0");
 }
@@ -56,18 +63,24 @@ fn dry_run_ends_no_hold_and_a_replica_gets_one_only_on_request() {
 fn save_keeps_the_name_of_a_file_from_another_history() {
     skip_without_server!();
     let cluster = boot(Cluster::of(3, 1));
-    let (old, new, operator) = (cluster.primary(0), cluster.replica(0), Operator::new());
+    let old = cluster.primary(0);
+    let new = cluster.replica(0);
+    let operator = Operator::new();
+
     write_keys(&cluster, old, "b", "shared", 100);
     await_that("the replica has the keys", || count_keys(&cluster, new) == 100);
     cut_link(&cluster, new);
     write_keys(&cluster, old, "b", "lost", 10);
     let save = format!("save {old} keys --yes");
     operator.run(&save).expect(0, "Saved 110 keys");
+
     assert_eq!(cluster.cli(new, &["CLUSTER", "FAILOVER", "TAKEOVER"]), "OK");
     await_info(&cluster, old, "master_link_status", "up");
     operator.run(&save).expect(1, "has another replication history now");
+
     operator.run(&format!("restore keys {new} --yes")).expect(0, "10 keys restored");
     await_that("the replica has the keys", || count_keys(&cluster, old) == 110);
+
     assert_eq!(cluster.cli(old, &["CLUSTER", "FAILOVER", "TAKEOVER"]), "OK");
     operator.run(&format!("{save} --dry-run")).expect(1, "has another replication history now");
     operator.run(&save).expect(1, "the present keys are in keys.newer-");
@@ -78,12 +91,16 @@ fn save_keeps_the_name_of_a_file_from_another_history() {
 fn save_leaves_the_mark_of_a_migration() {
     skip_without_server!();
     let cluster = boot(Cluster::of(3, 0));
-    let (source, target) = (cluster.primary(0), cluster.primary(1));
+    let source = cluster.primary(0);
+    let target = cluster.primary(1);
     write_keys(&cluster, source, "b", "", 10);
+
     Client::new(target).send(format!("CLUSTER SETSLOT 3300 IMPORTING {}", id(&cluster, source)));
     Client::new(source).send(format!("CLUSTER SETSLOT 3300 MIGRATING {}", id(&cluster, target)));
     Client::new(source).send(format!("MIGRATE {} {{b}}1 0 5000", target.replace(':', " ")));
+
     Operator::new().run(&format!("save {target} keys --yes")).expect(0, "Saved 1 key");
+
     assert!(cluster.myself(target).iter().any(|column| column.starts_with("[3300-<-")));
 }
 
@@ -91,38 +108,53 @@ fn save_leaves_the_mark_of_a_migration() {
 fn restore_of_values_that_grow_leaves_room_for_the_application() {
     skip_without_server!();
     let cluster = boot(Cluster::of(1, 0));
-    let (node, operator) = (cluster.primary(0), Operator::new());
+    let node = cluster.primary(0);
+    let operator = Operator::new();
     let mut client = Client::new(node);
-    (0..300).for_each(|number| drop(client.send(format!("SET {number} {}", "x".repeat(30_000)))));
+    for number in 0..300 {
+        client.send(format!("SET {number} {}", "x".repeat(30_000)));
+    }
     operator.run(&format!("save {node} keys --yes")).expect(0, "Saved 300 keys");
+
     for policy in ["noeviction", "allkeys-lru"] {
         client.send("FLUSHALL SYNC");
         let used = cluster.number(node, &["INFO"], "used_memory");
         set(&cluster, node, "maxmemory-policy", policy);
         set(&cluster, node, "maxmemory", &(used + 5_000_000.0).to_string());
+
         operator.run(&format!("restore keys {node} --yes")).expect(1, "has no memory for more keys");
-        (0..100).for_each(|number| drop(client.send(format!("SETRANGE app{number} 500 x"))));
-        assert!(count_keys(&cluster, node) > 200 && cluster.number(node, &["INFO"], "evicted_keys") == 0.0);
+        for number in 0..100 {
+            client.send(format!("SETRANGE app{number} 500 x"));
+        }
+
+        assert!(count_keys(&cluster, node) > 200);
+        assert_eq!(cluster.number(node, &["INFO"], "evicted_keys"), 0.0);
     }
+
     operator.run(&format!("restore keys {node} --yes --accept-risk")).expect(0, "has evicted");
 }
 
-/// `make repair` also runs it on Redis 6.2, which lacks the usual commands for each of these operations.
+/// `make repair` also runs this test on Redis 6.2, which lacks the usual commands for each of these operations.
 #[test]
 fn steps_for_a_split_brain_and_for_unassigned_slots_work_on_every_server() {
     skip_without_server!();
     let cluster = boot(Cluster::of(1, 0));
-    let (node, operator) = (cluster.primary(0), Operator::new());
+    let node = cluster.primary(0);
+    let operator = Operator::new();
+
     assert_eq!(cluster.cli(node, &["SET", "kept", "value", "EX", "5000"]), "OK");
     operator.run(&format!("save {node} keys --yes")).expect(0, "Saved 1 key");
     assert_eq!(cluster.cli(node, &["DEL", "kept"]), "1");
     operator.run(&format!("restore keys {node} --yes")).expect(0, "1 key restored");
-    assert!((4000..=5000).contains(&cluster.cli(node, &["TTL", "kept"]).parse::<u64>().unwrap()));
+    let time_to_live: u64 = cluster.cli(node, &["TTL", "kept"]).parse().unwrap();
+    assert!((4000..=5000).contains(&time_to_live));
+
     set(&cluster, node, "repl-diskless-sync", "no");
     for (operation, is_diskless) in [("hold", "yes"), ("release", "no")] {
         operator.run(&format!("{operation} {node} --yes")).expect(0, "full syncs");
         assert_eq!(setting(&cluster, node, "repl-diskless-sync"), is_diskless);
     }
+
     assert_eq!(cluster.cli(node, &["CLUSTER", "DELSLOTS", "100", "101"]), "OK");
     operator.run(&format!("assign 100-101 --to {node} --yes")).expect(0, "owns the slots");
 }
@@ -131,10 +163,10 @@ fn steps_for_a_split_brain_and_for_unassigned_slots_work_on_every_server() {
 fn handover_needs_no_login_where_redis_cli_needs_none() {
     skip_without_server!();
     let cluster = boot(Cluster::of(3, 1));
-    cluster.all(&Vec::from_iter(
-        "ACL SETUSER monitor on >reads +ping +info +cluster|nodes +cluster|info +config|get".split(' '),
-    ));
+    let add_user = "ACL SETUSER monitor on >reads +ping +info +cluster|nodes +cluster|info +config|get";
+    cluster.all(&Vec::from_iter(add_user.split(' ')));
     await_info(&cluster, cluster.replica(0), "master_link_status", "up");
+
     let operator = Operator::new()
         .with("REDIS_CLUSTER_EXPORTER_DEFAULTS__USERNAME", "monitor")
         .with("REDIS_CLUSTER_EXPORTER_DEFAULTS__PASSWORD", "reads");
@@ -145,11 +177,14 @@ fn handover_needs_no_login_where_redis_cli_needs_none() {
 fn run_under_nohup_outlasts_a_hangup() {
     skip_without_server!();
     let cluster = boot(Cluster::of(1, 0));
-    let (node, operator) = (cluster.primary(0), Operator::new());
+    let node = cluster.primary(0);
+    let operator = Operator::new();
     write_keys(&cluster, node, "b", "", 10);
     operator.run(&format!("save {node} keys --yes")).expect(0, "Saved");
+
     cluster.all(&["FLUSHALL"]);
     cluster.all(&["CLIENT", "PAUSE", "60000", "WRITE"]);
+
     let mut command = Command::new("nohup");
     command
         .arg(env!("CARGO_BIN_EXE_redis-cluster-exporter"))
@@ -158,8 +193,10 @@ fn run_under_nohup_outlasts_a_hangup() {
         .args([node, "--yes"]);
     let running = Running::start(command);
     await_that("RESTORE waits", || cluster.number(node, &["INFO"], "blocked_clients") > 0.0);
+
     signal(running.id(), "HUP");
     cluster.all(&["CLIENT", "UNPAUSE"]);
+
     running.wait().expect(0, "10 keys restored");
 }
 
@@ -175,6 +212,7 @@ fn endless_reply_ends_the_run() {
             }
         }
     });
+
     Operator::new().run(&format!("hold {address} --dry-run")).expect(1, "is too large");
 }
 
@@ -190,9 +228,7 @@ fn typed_password_is_not_repeated() {
         "hold 127.0.0.1:1,password=hunter2",
         "set rediss://:hunter2@127.0.0.1:1 maxmemory 1gb",
     ] {
-        assert!(
-            !Operator::new().run(arguments).expect(4, "REDISCLI_AUTH").contains("hunter2"),
-            "{arguments}"
-        );
+        let printed = Operator::new().run(arguments).expect(4, "REDISCLI_AUTH");
+        assert!(!printed.contains("hunter2"), "{arguments}");
     }
 }

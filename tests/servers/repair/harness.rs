@@ -40,7 +40,7 @@ impl Operator {
 
     /// The command `repair` with these arguments, which are separated by spaces.
     pub(super) fn command(&self, arguments: &str) -> Command {
-        // If the tests run under `nohup`, it would ignore their hangups.
+        // If the tests run under `nohup`, `repair` would inherit that hangups are ignored.
         let mut command = Command::new("/usr/bin/env");
         command.args(["--default-signal=HUP", env!("CARGO_BIN_EXE_redis-cluster-exporter")]);
         command.arg("repair").args(arguments.split_whitespace()).current_dir(&self.dir).stdin(Stdio::null());
@@ -69,13 +69,18 @@ impl Operator {
     pub(super) fn downgrade(&self, name: &str) {
         let bytes = std::fs::read(self.path(name)).unwrap();
         let lines = Vec::from_iter(bytes.splitn(8, |byte| *byte == b'\n'));
+        let format_name = lines[4].trim_ascii();
         let (origin, _) = str::from_utf8(lines[6]).unwrap().split_once(",\"slots\"").unwrap();
-        let (keys, end) = lines[7].split_at(lines[7].windows(4).rposition(|it| it == b"*2\r\n").unwrap());
-        let head =
-            redis::cmd("EXISTS").arg(lines[4].trim_ascii()).arg(format!("{origin}}}")).get_packed_command();
-        let (body, mut checksum) = ([&head[..], keys].concat(), flate2::Crc::new());
+        let rest = lines[7];
+        let last_command = rest.windows(4).rposition(|it| it == b"*2\r\n").unwrap();
+        let (keys, end) = rest.split_at(last_command);
+
+        let head = redis::cmd("EXISTS").arg(format_name).arg(format!("{origin}}}")).get_packed_command();
+        let body = [&head[..], keys].concat();
+        let mut checksum = flate2::Crc::new();
         checksum.update(&body);
         let digits = format!("{:08x}\r\n", checksum.sum());
+
         let old = [&body[..], &end[..end.len() - digits.len()], digits.as_bytes()].concat();
         std::fs::write(self.path(name), old).unwrap();
     }
@@ -90,6 +95,7 @@ impl Operator {
             .current_dir(&self.dir)
             .env_remove("REDISCLI_AUTH")
             .stdin(reader);
+
         let mut running = Running::start(command);
         running.await_text("Go on?");
         Question { running, keyboard }
@@ -103,6 +109,7 @@ impl Operator {
             rest.lines().filter_map(|line| line.strip_prefix("  $ redis-cluster-exporter repair ")),
         );
         assert!(!calls.is_empty());
+
         for call in calls {
             self.run(call).expect(0, "");
         }
@@ -140,7 +147,9 @@ impl Running {
     pub(super) fn start(mut command: Command) -> Self {
         let output = tempfile::NamedTempFile::new().unwrap();
         let file = File::options().append(true).open(output.path()).unwrap();
-        Self { child: command.stdout(file.try_clone().unwrap()).stderr(file).spawn().unwrap(), output }
+
+        let child = command.stdout(file.try_clone().unwrap()).stderr(file).spawn().unwrap();
+        Self { child, output }
     }
 
     pub(super) fn id(&self) -> u32 {
@@ -152,7 +161,7 @@ impl Running {
         String::from_utf8_lossy(&std::fs::read(self.output.path()).unwrap()).into_owned()
     }
 
-    /// Waits until it has printed this text.
+    /// Waits until the process has printed this text.
     pub(super) fn await_text(&mut self, text: &str) {
         await_that(text, || {
             let has_ended = self.child.try_wait().unwrap().is_some();
@@ -192,11 +201,8 @@ impl Ended {
     #[track_caller]
     pub(super) fn expect(self, code: i32, text: &str) -> String {
         println!("{}", self.printed);
-        assert!(
-            self.code == Some(code) && self.printed.contains(text),
-            "wanted {code} and {text:?}, got {:?}",
-            self.code
-        );
+        assert_eq!(self.code, Some(code), "wanted {code} and {text:?}, got {:?}", self.code);
+        assert!(self.printed.contains(text), "wanted {code} and {text:?}, got {:?}", self.code);
         self.printed
     }
 }
@@ -204,9 +210,9 @@ impl Ended {
 /// The ways in which a node is away.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Fault {
-    /// Its host refuses connections.
+    /// The host of the node refuses connections.
     Killed,
-    /// It accepts connections, and never replies.
+    /// The node accepts connections, and never replies.
     Frozen,
     /// New connections get no answer at all, as from a dead host: the node is frozen, and its queue of connections is full.
     BlackHoled,
@@ -236,8 +242,10 @@ impl Fault {
             Self::Killed => cluster.kill(node),
             Self::Frozen | Self::BlackHoled => cluster.stop(node),
         }
+
         let address: SocketAddr = node.parse().unwrap();
-        let (mut queued, mut accepts) = (Vec::new(), self == Self::BlackHoled);
+        let mut queued = Vec::new();
+        let mut accepts = self == Self::BlackHoled;
         while accepts {
             match TcpStream::connect_timeout(&address, Duration::from_millis(500)) {
                 Ok(stream) => queued.push(stream),
@@ -245,6 +253,7 @@ impl Fault {
                 Err(error) => panic!("cannot fill the queue of {node}: {error}"),
             }
         }
+
         Broken { cluster, node, fault: self, queued }
     }
 }
@@ -270,6 +279,7 @@ pub(super) fn all_settings(cluster: &Cluster, node: &str) -> Vec<(String, String
     let reply = cluster.cli(node, &["--no-raw", "CONFIG", "GET", "*"]);
     let words = Vec::from_iter(reply.lines().map(|line| line.split_once(") ").unwrap().1.to_owned()));
     let mut settings = Vec::from_iter(words.chunks(2).map(|pair| (pair[0].clone(), pair[1].clone())));
+
     settings.retain(|(name, _)| !["\"replicaof\"", "\"slaveof\""].contains(&name.as_str()));
     settings.sort();
     settings
@@ -287,10 +297,8 @@ pub(super) fn await_info(cluster: &Cluster, node: &str, name: &str, value: &str)
 pub(super) fn write_keys(cluster: &Cluster, node: &str, tag: &str, prefix: &str, count: usize) {
     let script =
         "for n = 1, tonumber(ARGV[1]) do redis.call('SET', KEYS[1] .. n, 'value' .. n) end return 'OK'";
-    assert_eq!(
-        cluster.cli(node, &["EVAL", script, "1", &format!("{{{tag}}}{prefix}"), &count.to_string()]),
-        "OK"
-    );
+    let key_prefix = format!("{{{tag}}}{prefix}");
+    assert_eq!(cluster.cli(node, &["EVAL", script, "1", &key_prefix, &count.to_string()]), "OK");
 }
 
 /// The number of keys in the first database.
@@ -336,7 +344,10 @@ pub(super) fn cut_link(cluster: &Cluster, replica: &str) {
 
 /// The lines of INFO that count the error replies of all nodes.
 pub(super) fn list_errors(cluster: &Cluster) -> Vec<String> {
-    let replies = cluster.nodes().iter().map(|node| cluster.cli(node, &["INFO", "errorstats"]));
-    let lines = replies.flat_map(|reply| Vec::from_iter(reply.lines().map(str::to_owned)));
-    lines.filter(|line| line.starts_with("errorstat_")).collect()
+    let mut errors = Vec::new();
+    for node in cluster.nodes() {
+        let reply = cluster.cli(node, &["INFO", "errorstats"]);
+        errors.extend(reply.lines().filter(|line| line.starts_with("errorstat_")).map(str::to_owned));
+    }
+    errors
 }

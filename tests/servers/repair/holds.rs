@@ -11,13 +11,14 @@ fn release_sets_back_what_hold_has_changed() {
     skip_without_server!();
     for fault in Fault::Killed.or_all() {
         let cluster = boot(Cluster::of(3, 0));
-        let (node, operator) = (cluster.primary(0), Operator::new());
-        for (name, value) in
-            [("repl-diskless-sync", "no"), (DELAY, "7"), ("repl-diskless-sync-max-replicas", "2")]
-        {
-            set(&cluster, node, name, value);
-        }
-        let (before, _broken) = (all_settings(&cluster, node), fault.apply(&cluster, cluster.primary(1)));
+        let node = cluster.primary(0);
+        let operator = Operator::new();
+        set(&cluster, node, "repl-diskless-sync", "no");
+        set(&cluster, node, DELAY, "7");
+        set(&cluster, node, "repl-diskless-sync-max-replicas", "2");
+        let before = all_settings(&cluster, node);
+        let _broken = fault.apply(&cluster, cluster.primary(1));
+
         operator.run(&format!("hold {node}")).expect(4, "Add --yes");
         operator
             .run(&format!("hold {node} --dry-run"))
@@ -25,11 +26,11 @@ fn release_sets_back_what_hold_has_changed() {
         assert_eq!(all_settings(&cluster, node), before);
 
         operator.run(&format!("hold {node} --yes")).expect(0, "holds back");
-        operator
-            .run(&format!("hold {} --seed {} --yes", &id(&cluster, node)[..8], cluster.primary(2)))
-            .expect(0, "holds back");
+        let short_id = &id(&cluster, node)[..8];
+        operator.run(&format!("hold {short_id} --seed {} --yes", cluster.primary(2))).expect(0, "holds back");
         assert_eq!(setting(&cluster, node, DELAY), "860020007");
         assert_eq!(setting(&cluster, node, "repl-diskless-sync"), "yes");
+
         operator.run(&format!("release {node} --yes")).expect(0, "allows full syncs again");
         assert_eq!(all_settings(&cluster, node), before);
         operator.run(&format!("release {node}")).expect(0, "does not hold back");
@@ -41,13 +42,16 @@ fn release_sets_back_what_hold_has_changed() {
     }
 }
 
-/// Otherwise its steps are those for a broken link at first, and later ask to end a hold that is over.
+/// An exporter that waited for its slow poll would first show the steps for a broken link, and later ask to end a hold that is over.
 #[test]
 fn running_exporter_follows_a_hold_without_a_slow_poll() {
     skip_without_server!();
     let cluster = boot(Cluster::of(3, 1));
-    let (primary, replica, operator) = (cluster.primary(0), cluster.replica(0), Operator::new());
+    let primary = cluster.primary(0);
+    let replica = cluster.replica(0);
+    let operator = Operator::new();
     await_that("the replica is in sync", || cluster.cli(replica, &["INFO"]).contains("link_status:up"));
+
     let exporter = Exporter::with_file(&format!(
         "poll: {{ slow_interval: 1h }}\nclusters: [{{ name: {CLUSTER}, seeds: ['{primary}'] }}]"
     ));
@@ -71,21 +75,21 @@ fn running_exporter_follows_a_hold_without_a_slow_poll() {
 fn holds_a_server_that_is_in_no_cluster() {
     skip_without_server!();
     let cluster = boot(Cluster::of(3, 0));
-    let (server, operator) = (Standalone::start(), Operator::new().with("REDISCLI_AUTH", "unused"));
+    let server = Standalone::start();
+    let operator = Operator::new().with("REDISCLI_AUTH", "unused");
     let read_delay = || cli(&server.address, None, &["CONFIG", "GET", DELAY]);
+
     operator.run(&format!("hold {} --yes", server.address)).expect(0, "holds back");
     assert!(read_delay().ends_with("\n861000005"));
+
     let replica = Standalone::start();
     let (host, port) = server.address.split_once(':').unwrap();
     assert_eq!(cli(&replica.address, None, &["REPLICAOF", host, port]), "OK");
     await_that("the replica waits", || cli(&server.address, None, &["INFO"]).contains("wait_bgsave"));
     operator.run(&format!("release {} --yes", server.address)).expect(1, "its keys cannot be seen");
-    operator
-        .run(&format!(
-            "release {} --seed {} --user nobody --discard-keys --yes",
-            server.address,
-            cluster.primary(0)
-        ))
-        .expect(0, "again");
+
+    let seed = cluster.primary(0);
+    let release = format!("release {} --seed {seed} --user nobody --discard-keys --yes", server.address);
+    operator.run(&release).expect(0, "again");
     assert!(read_delay().ends_with("\n5"));
 }

@@ -11,24 +11,31 @@ fn delete_keys(node: &str, tag: &str, count: usize) {
 #[test]
 fn deletes_of_clients_are_no_loss() {
     skip_without_server!();
-    let (cluster, operator) = (boot(Cluster::of(3, 1)), Operator::new());
-    let (node, replica) = (cluster.primary(0), cluster.replica(0));
+    let cluster = boot(Cluster::of(3, 1));
+    let operator = Operator::new();
+    let node = cluster.primary(0);
+    let replica = cluster.replica(0);
     await_info(&cluster, replica, "master_link_status", "up");
     write_keys(&cluster, node, "b", "", 5000);
     write_keys(&cluster, node, "f", "", 1);
+
     for name in ["keys", "old"] {
         operator.run(&format!("save {node} {name} --yes")).expect(0, "Saved 5,001 keys");
     }
     operator.downgrade("old");
+
     delete_keys(node, "b", 4000);
     delete_keys(node, "f", 1);
+
     for (name, code, text) in [("keys", 0, "No key is restored"), ("old", 1, "Nothing shows whether")] {
         operator.run(&format!("restore {name} {node} --if-lost --yes")).expect(code, text);
         operator.run_with_input(&format!("restore - {node} --if-lost --yes"), name).expect(code, text);
     }
+
     operator.run(&format!("promote {replica} --yes")).expect(0, "");
     operator.run(&format!("restore keys {node} --if-lost --yes")).expect(0, "No key is restored");
     assert_eq!(count_keys(&cluster, replica), 1000);
+
     operator
         .run(&format!("restore keys {node} --yes"))
         .expect(0, "saved values of the unchanged keys may differ");
@@ -37,11 +44,13 @@ fn deletes_of_clients_are_no_loss() {
 #[test]
 fn flush_since_the_save_is_named_and_restored() {
     skip_without_server!();
-    let (cluster, operator) = (boot(Cluster::of(1, 0)), Operator::new());
+    let cluster = boot(Cluster::of(1, 0));
+    let operator = Operator::new();
     let node = cluster.primary(0);
     let mut client = Client::new(node);
     write_keys(&cluster, node, "b", "", 1);
     write_keys(&cluster, node, "f", "", 100);
+
     for source in ["keys", "-"] {
         let call = format!("restore {source} {node} --if-lost --yes");
         operator.run(&format!("save {node} keys --yes")).expect(0, "Saved 101 keys");
@@ -56,13 +65,17 @@ fn flush_since_the_save_is_named_and_restored() {
 #[test]
 fn flush_of_unknown_age_is_left_to_the_person() {
     skip_without_server!();
-    let (cluster, operator) = (boot(Cluster::of(3, 1)), Operator::new());
-    let (node, replica) = (cluster.primary(0), cluster.replica(0));
+    let cluster = boot(Cluster::of(3, 1));
+    let operator = Operator::new();
+    let node = cluster.primary(0);
+    let replica = cluster.replica(0);
     write_keys(&cluster, node, "b", "", 100);
     await_that("the replica has the keys", || count_keys(&cluster, replica) == 100);
     cut_link(&cluster, replica);
+
     Client::new(node).send("FLUSHALL");
     write_keys(&cluster, node, "b", "new", 100);
+
     operator.run(&format!("save {replica} keys --yes")).expect(0, "Saved 100 keys");
     operator.run(&format!("restore keys {node} --if-lost --yes")).expect(1, "still lacks 100 keys");
 }
@@ -71,13 +84,16 @@ fn flush_of_unknown_age_is_left_to_the_person() {
 fn restart_is_a_loss_only_without_the_files() {
     skip_without_server!();
     for (setting, files) in [("appendonly yes", "appendonlydir"), ("appendonly no", "dump.rdb")] {
-        let (cluster, operator) = (boot(Cluster::of(1, 0).conf(setting)), Operator::new());
+        let cluster = boot(Cluster::of(1, 0).conf(setting));
+        let operator = Operator::new();
         let node = cluster.primary(0);
         write_keys(&cluster, node, "b", "", 1000);
         operator.run(&format!("save {node} keys --yes")).expect(0, "Saved");
+
         delete_keys(node, "b", 900);
         Client::new(node).send("SAVE");
         Fault::Killed.apply(&cluster, node).bring_back();
+
         let call = format!("restore keys {node} --if-lost --yes");
         operator.run(&call).expect(1, "To restore anyway, leave out --if-lost");
         assert_eq!(count_keys(&cluster, node), 100);
@@ -157,7 +173,7 @@ fn find_released_file(version: &str) -> String {
     format!("{}/tests/released/{version}/keys.resp", env!("CARGO_MANIFEST_DIR"))
 }
 
-/// Scripts for version 0.9.0 rely on this.
+/// Scripts for version 0.9.0 rely on such a restore.
 #[test]
 fn source_without_an_origin_is_restored_into_an_empty_cluster() {
     skip_without_server!();

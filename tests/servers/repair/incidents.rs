@@ -30,6 +30,7 @@ impl Shard {
     fn fill(&self, prefix: &str, count: usize) {
         await_that("the primary takes writes", || self.cluster.cli(self.primary(), &["DEL", "{b}"]) == "0");
         write_keys(&self.cluster, self.primary(), "b", prefix, count);
+
         let keys = count_keys(&self.cluster, self.primary());
         await_that("the replica has the keys", || count_keys(&self.cluster, self.replica()) == keys);
     }
@@ -110,11 +111,10 @@ fn partial_sync_leaves_an_empty_file_in_place_of_an_earlier_incident() {
     assert!(shard.has_file_with(&earlier));
     shard.rejoin(0, "its link is up");
     assert_eq!(fs::read_dir(shard.operator.path("")).unwrap().count(), 2);
+
     shard.operator.run(&format!("restore keys {} --yes", shard.primary())).expect(0, "keys is empty");
-    shard
-        .operator
-        .run_with_input(&format!("restore - {} --yes", shard.primary()), "keys")
-        .expect(0, "is empty");
+    let restore_from_input = format!("restore - {} --yes", shard.primary());
+    shard.operator.run_with_input(&restore_from_input, "keys").expect(0, "is empty");
     assert_eq!(count_keys(&shard.cluster, shard.primary()), 10);
 }
 
@@ -259,20 +259,24 @@ fn each_node_of_a_shard_finds_its_keys_under_its_name() {
         let first = cluster.replica(0);
         let second = cluster.replica(1);
         let operator = Operator::new();
+
         write_keys(&cluster, primary, "b", "", 100);
         for replica in [first, second] {
             await_that("the replica has the keys", || count_keys(&cluster, replica) == 100);
             cut_link(&cluster, replica);
         }
+
         fs::remove_file(cluster.file(primary, "dump.rdb")).unwrap_or_default();
         Fault::Killed.apply(&cluster, primary).bring_back();
         await_that("the primary serves", || cluster.cli(primary, &["EXISTS", "{b}"]) == "0");
+
         operator.run(&format!("hold {primary} --yes")).expect(0, "holds back");
         cluster.all(&["CONFIG", "SET", "masterauth", ""]);
 
         let together = vec![format!("--each {first},{second} --file a,b")];
         let apart = vec![format!("{first} --file a"), format!("{second} --file b")];
         let calls = if is_one_call { together } else { apart };
+        // Each call runs twice.
         for call in calls.iter().chain(&calls) {
             operator
                 .run(&format!("rejoin {call} --primary {primary} --no-restore --yes"))

@@ -8,14 +8,19 @@ fn dead_replica_is_forgotten_on_all_nodes_at_once() {
     skip_without_server!();
     for fault in Fault::Killed.or_all() {
         let cluster = boot(Cluster::of(2, 1));
-        let (ghost, operator) = (id(&cluster, cluster.replica(1)), Operator::new());
+        let ghost = id(&cluster, cluster.replica(1));
+        let operator = Operator::new();
         let call = format!("forget {ghost} --seed {} --yes", cluster.primary(0));
+
         operator.run(&call).expect(1, "runs and replies");
+
         let _broken = fault.apply(&cluster, cluster.replica(1));
         operator.run(&call).expect(0, "gone from the tables of 3 nodes");
         for node in &cluster.nodes()[..3] {
-            assert!(!cluster.cli(node, &["CLUSTER", "NODES"]).lines().any(|line| line.starts_with(&ghost)));
+            let table = cluster.cli(node, &["CLUSTER", "NODES"]);
+            assert!(!table.lines().any(|line| line.starts_with(&ghost)));
         }
+
         operator.run(&call).expect(0, "No node lists");
     }
 }
@@ -26,9 +31,17 @@ fn nodes_at_new_addresses_meet_and_replicas_follow() {
     let mut cluster = boot(Cluster::of(3, 1).conf("appendonly yes\nappendfsync always"));
     write_keys(&cluster, cluster.primary(0), "b", "", 20);
     let old = cluster.nodes().to_vec();
-    old.iter().for_each(|node| cluster.kill(node));
-    let new = Vec::from_iter(old.iter().map(|node| cluster.start_elsewhere(node)));
+
+    for node in &old {
+        cluster.kill(node);
+    }
+    let mut new = Vec::new();
+    for node in &old {
+        new.push(cluster.start_elsewhere(node));
+    }
+
     Operator::new().run(&format!("meet {} --yes", new.join(" "))).expect(0, "reach each other");
+
     for shard in 0..3 {
         await_info(&cluster, cluster.replica(shard), "master_link_status", "up");
     }
@@ -39,9 +52,13 @@ fn nodes_at_new_addresses_meet_and_replicas_follow() {
 fn meet_refuses_another_cluster_and_a_broken_node_and_outlasts_a_ban() {
     skip_without_server!();
     let cluster = boot(Cluster::of(3, 0));
-    let (guide, node, operator) = (cluster.primary(0), cluster.primary(2), Operator::new());
+    let guide = cluster.primary(0);
+    let node = cluster.primary(2);
+    let operator = Operator::new();
     let other = boot(Cluster::of(3, 0));
+
     operator.run(&format!("meet {guide} {} --yes", other.primary(0))).expect(1, "another cluster");
+
     for fault in Fault::Killed.or_all() {
         let broken = fault.apply(&other, other.primary(1));
         operator
@@ -49,12 +66,15 @@ fn meet_refuses_another_cluster_and_a_broken_node_and_outlasts_a_ban() {
             .expect(1, "does not reply");
         broken.bring_back();
     }
+
     operator
         .run(&format!("forget {node} --on {guide} --on {} --yes --accept-risk", cluster.primary(1)))
         .expect(0, "gone");
+
     let mut first = operator.start(&format!("meet {guide} {} --yes", node.replace("127.0.0.1", "localhost")));
     first.await_text("CLUSTER MEET 127.0.0.1");
     drop(first.interrupt("HUP"));
+
     operator.run(&format!("meet {guide} {node} --yes")).expect(0, "reach each other");
     await_that("all slots are served", || {
         cluster.cli(guide, &["CLUSTER", "INFO"]).contains("cluster_state:ok")
@@ -65,16 +85,21 @@ fn meet_refuses_another_cluster_and_a_broken_node_and_outlasts_a_ban() {
 fn replica_that_uses_sync_is_reset_and_attached_again() {
     skip_without_server!();
     let cluster = boot(Cluster::of(3, 1));
-    let (primary, replica, operator) = (cluster.primary(0), cluster.replica(0), Operator::new());
+    let primary = cluster.primary(0);
+    let replica = cluster.replica(0);
+    let operator = Operator::new();
+
     write_keys(&cluster, primary, "b", "", 20);
     assert_eq!(cluster.cli(primary, &["ACL", "SETUSER", "default", "-psync"]), "OK");
     cluster.cli(primary, &["CLIENT", "KILL", "TYPE", "replica"]);
     await_that("it uses SYNC", || cluster.cli(primary, &["INFO"]).contains("state=online,offset=0,"));
     await_info(&cluster, replica, "master_link_status", "up");
     assert_eq!(cluster.cli(primary, &["ACL", "SETUSER", "default", "+psync"]), "OK");
+
     operator.run(&format!("resync {replica} --yes")).expect(0, "acknowledges its writes");
     assert_eq!(count_keys(&cluster, replica), 20);
     operator.run(&format!("resync {replica}")).expect(0, "acknowledges its writes");
+
     cluster.all(&["CONFIG", "SET", "cluster-replica-no-failover", "yes"]);
     for fault in Fault::Killed.or_all().into_iter().rev() {
         let broken = fault.apply(&cluster, primary);
@@ -88,11 +113,14 @@ fn replica_that_uses_sync_is_reset_and_attached_again() {
 fn copies_functions_and_settings_unless_a_provider_runs_the_servers() {
     skip_without_server!();
     let cluster = boot(Cluster::of(3, 0));
-    let ([source, other, third], operator) = ([0, 1, 2].map(|shard| cluster.primary(shard)), Operator::new());
+    let [source, other, third] = [0, 1, 2].map(|shard| cluster.primary(shard));
+    let operator = Operator::new();
+
     for (node, result) in [(source, 1), (other, 2)] {
         let code = format!("#!lua name=lib\nredis.register_function('f', function() return {result} end)");
         assert_eq!(cluster.cli(node, &["FUNCTION", "LOAD", &code]), "lib");
     }
+
     let call = format!("copy-functions {source} {other} {third} --yes");
     operator.run(&call).expect(1, "add --replace");
     operator.run(&format!("{call} --replace")).expect(0, "has the libraries lib");
@@ -101,12 +129,8 @@ fn copies_functions_and_settings_unless_a_provider_runs_the_servers() {
     operator.run(&format!("set repl-backlog-size 2mb {other} --yes")).expect(0, "is \"2097152\" on 1 node");
     operator.run(&format!("set maxmemory-policy none {other} --yes")).expect(1, "refuses CONFIG SET");
     operator.run(&format!("set nonsense 1 {other} --yes")).expect(1, "has no setting");
-    assert!(
-        !operator
-            .run(&format!("set requirepass hidden {other} --yes"))
-            .expect(4, "password")
-            .contains("hidden")
-    );
+    let printed = operator.run(&format!("set requirepass hidden {other} --yes")).expect(4, "password");
+    assert!(!printed.contains("hidden"));
 
     let config = format!("clusters:\n  - name: c\n    service: elasticache\n    seeds: [\"{source}\"]\n");
     std::fs::write(operator.path("config.yaml"), config).unwrap();
@@ -124,7 +148,9 @@ fn copies_functions_and_settings_unless_a_provider_runs_the_servers() {
             .run(&format!("{call} --yes --config.file config.yaml"))
             .expect(1, "not available on AWS ElastiCache");
     }
+
     let outage = operator.run(&format!("promote {other} --primary-is-gone --yes --config.file config.yaml"));
-    assert!(!outage.expect(1, "AWS repairs").contains("test-failover"));
+    let printed = outage.expect(1, "AWS repairs");
+    assert!(!printed.contains("test-failover"));
     assert_ne!(setting(&cluster, other, "maxclients"), "99");
 }

@@ -12,16 +12,19 @@ const PASSWORD: &str = "test-only";
 
 /// A cluster with ten keys, and a configuration as that of the chart.
 fn boot_with_monitoring_user() -> (Cluster, Operator) {
-    let (cluster, operator) = (boot(Cluster::of(3, 0).password(PASSWORD)), Operator::new());
-    cluster.all(&Vec::from_iter(
-        "ACL SETUSER monitor on >of-monitor +ping +info +cluster|nodes +cluster|info +config|get".split(' '),
-    ));
+    let cluster = boot(Cluster::of(3, 0).password(PASSWORD));
+    let operator = Operator::new();
+
+    let add_user = "ACL SETUSER monitor on >of-monitor +ping +info +cluster|nodes +cluster|info +config|get";
+    cluster.all(&Vec::from_iter(add_user.split(' ')));
     write_keys(&cluster, cluster.primary(0), "b", "", 10);
+
     let config = format!(
         "clusters: [{{name: shop, seeds: [{}], username: monitor, password: of-monitor}}]",
         cluster.primary(0)
     );
     fs::write(operator.path("config.yaml"), config).unwrap();
+
     (cluster, operator)
 }
 
@@ -33,6 +36,7 @@ fn create_shell(operator: &Operator, line: &str) -> Command {
         .args(["-c", &format!("{functions}; {line}")])
         .current_dir(operator.path(""))
         .env_remove("REDISCLI_AUTH");
+
     command.env("REDIS_CLUSTER_EXPORTER_CONFIG__FILE", "config.yaml").env("PASSWORD", PASSWORD);
     command.env("CHART_OPERATOR_EXPORTER", "kubectl exec -it pod --");
     command
@@ -44,10 +48,12 @@ fn talk(operator: &Operator, line: &str, dialogue: &[(&str, &str)], code: i32) -
     let mut command = create_shell(operator, &format!("exec script -qec '{line}' /dev/null"));
     command.stdin(reader);
     let mut running = Running::start(command);
+
     for (question, answer) in dialogue {
         running.await_text(question);
         writeln!(keyboard, "{answer}").unwrap();
     }
+
     running.wait().expect(code, "")
 }
 
@@ -55,62 +61,86 @@ fn talk(operator: &Operator, line: &str, dialogue: &[(&str, &str)], code: i32) -
 fn question_comes_once_and_errors_advise_a_login_that_arrives() {
     skip_without_server!();
     let (cluster, operator) = boot_with_monitoring_user();
-    let [name, password, consent] = [("Name [default]:", ""), ("Password", PASSWORD), ("Go on?", "y")];
+    let name = ("Name [default]:", "");
+    let password = ("Password", PASSWORD);
+    let consent = ("Go on?", "y");
     let hold = |index| format!("{PROGRAM} repair hold {}", cluster.primary(index));
-    assert_eq!(talk(&operator, &hold(0), &[name, password, consent], 0).matches("Go on?").count(), 1);
+
+    let printed = talk(&operator, &hold(0), &[name, password, consent], 0);
+    assert_eq!(printed.matches("Go on?").count(), 1);
+
     // The missing permission of this user shows only after the question.
     cluster.all(&["ACL", "SETUSER", "monitor", "+multi"]);
-    assert_eq!(talk(&operator, &hold(1), &[consent, name, password], 0).matches("Go on?").count(), 1);
+    let printed = talk(&operator, &hold(1), &[consent, name, password], 0);
+    assert_eq!(printed.matches("Go on?").count(), 1);
+
     let printed = talk(&operator, &(hold(2) + " --yes --yes"), &[], 1);
-    assert!(printed.contains("`--cluster.password-file -`") && !printed.contains("REDISCLI_AUTH"));
+    assert!(printed.contains("`--cluster.password-file -`"));
+    assert!(!printed.contains("REDISCLI_AUTH"));
 }
 
 #[test]
 fn printed_commands_save_and_restore_where_no_file_can_be_written() {
     skip_without_server!();
     let (cluster, operator) = boot_with_monitoring_user();
-    let (node, login) = (cluster.primary(0), [("Name [default]:", ""), ("Password", PASSWORD)]);
+    let node = cluster.primary(0);
+    let login = [("Name [default]:", ""), ("Password", PASSWORD)];
+
     let printed = talk(&operator, &format!("{PROGRAM} repair save {node} absent/keys.resp"), &login, 1);
     let lines = Vec::from_iter(printed.lines().filter_map(|line| line.strip_prefix("  $ ")));
+
     Running::start(create_shell(&operator, lines[0])).wait().expect(0, "Saved 10 keys");
+
     cluster.cli(node, &["DEL", "{b}1", "{b}2"]);
     Running::start(create_shell(&operator, lines[1])).wait().expect(0, "");
     assert_eq!(count_keys(&cluster, node), 10);
+
     operator.run(&format!("hold {node} --yes --cluster.password-file -")).expect(4, "is no password");
 }
 
 #[test]
 fn saved_lists_prints_and_removes_only_files_of_save() {
     skip_without_server!();
-    let (cluster, operator) = (boot(Cluster::of(1, 0)), Operator::new());
+    let cluster = boot(Cluster::of(1, 0));
+    let operator = Operator::new();
     write_keys(&cluster, cluster.primary(0), "b", "", 10);
     fs::write(operator.path("password"), PASSWORD).unwrap();
+
     operator.run("saved").expect(0, "has no file");
+
     operator.run(&format!("save {} keys.resp --yes", cluster.primary(0))).expect(0, "");
-    assert!(!operator.run("saved").expect(0, "keys.resp: ").contains("password"));
-    assert_eq!(
-        operator.command("saved keys.resp").output().unwrap().stdout,
-        fs::read(operator.path("keys.resp")).unwrap()
-    );
+    let list = operator.run("saved").expect(0, "keys.resp: ");
+    assert!(!list.contains("password"));
+
+    let output = operator.command("saved keys.resp").output().unwrap();
+    assert_eq!(output.stdout, fs::read(operator.path("keys.resp")).unwrap());
+
     for arguments in ["saved password", "saved password --remove --yes", "saved keys.resp --remove"] {
-        assert!(!operator.run(arguments).expect(4, "").contains(PASSWORD));
+        let printed = operator.run(arguments).expect(4, "");
+        assert!(!printed.contains(PASSWORD));
     }
+
     operator.run("saved keys.resp --remove --dry-run").expect(0, "Dry run");
     operator.run("saved keys.resp --remove --yes").expect(0, "Removed");
-    assert!(operator.path("password").exists() && !operator.path("keys.resp").exists());
+    assert!(operator.path("password").exists());
+    assert!(!operator.path("keys.resp").exists());
 }
 
 #[test]
 fn save_leaves_room_for_the_state_next_to_it() {
     skip_without_server!();
-    let (cluster, operator) = (boot(Cluster::of(1, 0)), Operator::new());
+    let cluster = boot(Cluster::of(1, 0));
+    let operator = Operator::new();
+
     // These files take no space, but no disk could hold them again.
     for number in 0..100 {
         fs::File::create(operator.path(&format!("{number}.state.json"))).unwrap().set_len(1 << 40).unwrap();
     }
+
     let printed =
         operator.run(&format!("save {} keys.resp --yes", cluster.primary(0))).expect(1, "must stay free");
-    assert!(printed.contains(" - --yes > keys.resp") && !operator.path("keys.resp").exists());
+    assert!(printed.contains(" - --yes > keys.resp"));
+    assert!(!operator.path("keys.resp").exists());
 }
 
 #[test]
@@ -119,10 +149,13 @@ fn unanswered_question_expires() {
     if !available("faketime") {
         return;
     }
-    let (cluster, operator) = (boot(Cluster::of(1, 0)), Operator::new());
+    let cluster = boot(Cluster::of(1, 0));
+    let operator = Operator::new();
     operator.run(&format!("save {} keys.resp --yes", cluster.primary(0))).expect(0, "");
+
     let line = format!("faketime -m -f \"+0 x100\" {PROGRAM} repair saved keys.resp --remove");
-    assert!(
-        talk(&operator, &line, &[], 1).contains("No answer within") && operator.path("keys.resp").exists()
-    );
+    let printed = talk(&operator, &line, &[], 1);
+
+    assert!(printed.contains("No answer within"));
+    assert!(operator.path("keys.resp").exists());
 }

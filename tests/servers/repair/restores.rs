@@ -9,7 +9,9 @@ use crate::common::real_servers::{Cluster, Standalone, await_that, id, set};
 fn start_source(keys: usize) -> Standalone {
     let server = Standalone::start();
     let mut client = Client::new(&server.address);
-    (1..=keys).for_each(|number| drop(client.send(format!("SET {{b}}{number} saved"))));
+    for number in 1..=keys {
+        client.send(format!("SET {{b}}{number} saved"));
+    }
     server
 }
 
@@ -18,15 +20,19 @@ fn restore_waits_for_the_owner_and_can_be_interrupted() {
     skip_without_server!();
     for fault in Fault::Frozen.or_all() {
         let cluster = boot(Cluster::of(3, 1));
-        let (source, operator) = (start_source(100), Operator::new());
+        let source = start_source(100);
+        let operator = Operator::new();
         set(&cluster, cluster.replica(0), "cluster-replica-no-failover", "yes");
         await_info(&cluster, cluster.replica(0), "master_link_status", "up");
         let _broken = fault.apply(&cluster, cluster.primary(0));
+
         let arguments =
             format!("restore {} {} --yes --poll.timeout 500ms", source.address, cluster.primary(1));
-        let [mut first, second] = [(); 2].map(|()| operator.start(&arguments));
+        let mut first = operator.start(&arguments);
+        let second = operator.start(&arguments);
         first.await_text("Waiting: ");
         first.interrupt("TERM").expect(1, "So far: 0 keys restored");
+
         assert_eq!(cluster.cli(cluster.replica(0), &["CLUSTER", "FAILOVER", "TAKEOVER"]), "OK");
         second.wait().expect(0, "100 keys restored");
         assert_eq!(count_keys(&cluster, cluster.replica(0)), 100);
@@ -37,17 +43,22 @@ fn restore_waits_for_the_owner_and_can_be_interrupted() {
 fn keys_of_an_open_slot_are_not_doubled_and_cause_no_errors() {
     skip_without_server!();
     let cluster = boot(Cluster::of(3, 0));
-    let (owner, target, source) = (cluster.primary(0), cluster.primary(1), start_source(30));
+    let owner = cluster.primary(0);
+    let target = cluster.primary(1);
+    let source = start_source(30);
     write_keys(&cluster, owner, "b", "", 10);
+
     let slot = cluster.cli(owner, &["CLUSTER", "KEYSLOT", "b"]);
     assert_eq!(cluster.cli(target, &["CLUSTER", "SETSLOT", &slot, "IMPORTING", &id(&cluster, owner)]), "OK");
     assert_eq!(cluster.cli(owner, &["CLUSTER", "SETSLOT", &slot, "MIGRATING", &id(&cluster, target)]), "OK");
     let (host, port) = target.split_once(':').unwrap();
     assert_eq!(cluster.cli(owner, &["MIGRATE", host, port, "{b}1", "0", "5000"]), "OK");
     let errors = list_errors(&cluster);
+
     Operator::new()
         .run(&format!("restore {} {owner} --yes", source.address))
         .expect(0, "20 keys restored, 10 in the cluster");
+
     assert_eq!([owner, target].map(|node| count_keys(&cluster, node)), [9, 21]);
     assert_eq!(list_errors(&cluster), errors);
 }
@@ -56,8 +67,11 @@ fn keys_of_an_open_slot_are_not_doubled_and_cause_no_errors() {
 fn restore_reports_what_the_cluster_cannot_take() {
     skip_without_server!();
     let cluster = boot(Cluster::of(3, 0));
-    let (node, source, operator) = (cluster.primary(0), start_source(0), Operator::new());
+    let node = cluster.primary(0);
+    let source = start_source(0);
+    let operator = Operator::new();
     let arguments = format!("restore {} {node} --yes", source.address);
+
     operator.run(&arguments).expect(1, "has no keys");
     operator.run(&format!("restore {node} {node} --yes")).expect(1, "is in cluster mode");
     operator
@@ -68,6 +82,7 @@ fn restore_reports_what_the_cluster_cannot_take() {
     client.send("SET {b}small value");
     set(&cluster, node, "maxmemory", "1");
     operator.run(&arguments).expect(1, "has no memory for more keys");
+
     let used = cluster.number(node, &["INFO"], "used_memory");
     set(&cluster, node, "maxmemory", &(used + 1_500_000.0).to_string());
     set(&cluster, node, "maxmemory-policy", "allkeys-lru");
@@ -85,19 +100,25 @@ fn restore_reports_what_the_cluster_cannot_take() {
 
     client.send("SELECT 0");
     client.send("FLUSHALL");
-    (0..3).for_each(|number| drop(client.send(format!("SETRANGE {{b}}{number} 700000 x"))));
-    assert!(operator.run(&arguments).printed.contains("It will evict other keys"));
+    for number in 0..3 {
+        client.send(format!("SETRANGE {{b}}{number} 700000 x"));
+    }
+    let printed = operator.run(&arguments).printed;
+    assert!(printed.contains("It will evict other keys"));
 }
 
 #[test]
 fn restore_works_while_another_shard_is_down_and_sets_full_coverage_back() {
     skip_without_server!();
     let cluster = boot(Cluster::of(3, 0));
-    let (owner, source) = (cluster.primary(0), start_source(10));
+    let owner = cluster.primary(0);
+    let source = start_source(10);
     let _broken = Fault::Killed.apply(&cluster, cluster.primary(2));
     await_that("the cluster is down", || {
         cluster.cli(owner, &["CLUSTER", "INFO"]).contains("cluster_state:fail")
     });
+
     Operator::new().run(&format!("restore {} {owner} --yes", source.address)).expect(0, "10 keys restored");
+
     assert_eq!(setting(&cluster, owner, "cluster-require-full-coverage"), "yes");
 }

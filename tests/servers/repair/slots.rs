@@ -23,18 +23,27 @@ fn has_marks(cluster: &Cluster, node: &str) -> bool {
 fn whole_range_goes_back_to_the_node_with_a_few_keys() {
     skip_without_server!();
     let cluster = boot(Cluster::of(3, 0));
-    let (owner, other, operator) = (cluster.primary(0), cluster.primary(1), Operator::new());
+    let owner = cluster.primary(0);
+    let other = cluster.primary(1);
+    let operator = Operator::new();
     write_keys(&cluster, owner, "b", "", 8);
+
     await_that("no node lists the slots", || {
-        let deleted =
-            cluster.nodes().iter().map(|node| cluster.cli(node, &["CLUSTER", "DELSLOTSRANGE", "0", "5460"]));
-        deleted.filter(|reply| reply == "OK").count() == 0
+        let mut is_listed = false;
+        for node in cluster.nodes() {
+            let reply = cluster.cli(node, &["CLUSTER", "DELSLOTSRANGE", "0", "5460"]);
+            is_listed |= reply == "OK";
+        }
+        !is_listed
     });
+
     operator.run(&format!("assign 0-5460 --to {other} --yes")).expect(1, &format!("may be on {owner}"));
+
     operator
         .run(&format!("assign 0-5460 --seed {other} --yes"))
         .expect(0, &format!("0-5460 are served by {owner}"));
     await_value(&cluster, other, "{b}8", "value8");
+
     operator.run(&format!("assign 0-5460 --to {owner}")).expect(0, "owns the slots");
 }
 
@@ -43,13 +52,18 @@ fn healthy_shard_serves_and_gets_the_slots_of_two_dead_ones() {
     skip_without_server!();
     for fault in Fault::Killed.or_all() {
         let cluster = boot(Cluster::of(3, 0));
-        let (heir, operator) = (cluster.primary(2), Operator::new());
+        let heir = cluster.primary(2);
+        let operator = Operator::new();
         write_keys(&cluster, heir, "a", "", 1);
-        let (before, _first) = (all_settings(&cluster, heir), fault.apply(&cluster, cluster.primary(0)));
+        let before = all_settings(&cluster, heir);
+
+        let _first = fault.apply(&cluster, cluster.primary(0));
         await_that("the cluster is down", || cluster.cli(heir, &["GET", "{a}1"]).contains("CLUSTERDOWN"));
+
         let coverage = |value| format!("set cluster-require-full-coverage {value} --seed {heir} --yes");
         operator.run(&coverage("no")).expect(0, &format!("keep their value: {}", cluster.primary(0)));
         await_value(&cluster, heir, "{a}1", "value1");
+
         let mut early = operator.start(&coverage("yes"));
         early.await_text("would stop the healthy shards");
         early.interrupt("TERM").expect(1, "Interrupted");
@@ -64,6 +78,7 @@ fn healthy_shard_serves_and_gets_the_slots_of_two_dead_ones() {
             }
             operator.run(&call).expect(0, "owns the slots");
         }
+
         operator.run(&coverage("yes")).expect(0, "is \"yes\" on 1 node");
         await_that("the heir serves", || cluster.cli(heir, &["SET", "{b}1", "x"]) == "OK");
         assert_eq!(all_settings(&cluster, heir), before);
@@ -76,11 +91,15 @@ fn other_nodes_accept_the_heir_of_a_dead_shard() {
     for fault in Fault::Killed.or_all() {
         let cluster = boot(Cluster::of(3, 1));
         // The last primary has the highest epoch.
-        let (owner, heir, operator) = (cluster.primary(2), cluster.primary(0), Operator::new());
-        let _broken = [cluster.replica(2), owner].map(|node| fault.apply(&cluster, node));
+        let owner = cluster.primary(2);
+        let heir = cluster.primary(0);
+        let operator = Operator::new();
+        let _broken = [fault.apply(&cluster, cluster.replica(2)), fault.apply(&cluster, owner)];
+
         operator
             .run(&format!("assign 10922-16383 --to {heir} --from {owner} --owner-is-gone --yes"))
             .expect(0, "owns the slots");
+
         await_that("clients are served", || {
             cluster.cli(cluster.primary(1), &["-c", "SET", "{a}1", "x"]) == "OK"
         });
@@ -94,12 +113,17 @@ fn nodes_without_their_tables_get_their_slots_and_meet() {
     let cluster = boot(Cluster::of(3, 0).conf("appendonly yes\nappendfsync always"));
     let operator = Operator::new();
     write_keys(&cluster, cluster.primary(0), "b", "", 5);
-    cluster.nodes().iter().for_each(|node| cluster.kill(node));
+
+    for node in cluster.nodes() {
+        cluster.kill(node);
+    }
+
     for (node, slots) in cluster.nodes().iter().zip(["0-5460", "5461-10921", "10922-16383"]) {
         std::fs::remove_file(cluster.file(node, "nodes.conf")).unwrap();
         cluster.start(node);
         operator.run(&format!("assign {slots} --to {node} --yes")).expect(0, "owns the slots");
     }
+
     operator.run(&format!("meet {} --yes", cluster.nodes().join(" "))).expect(0, "reach each other");
     await_value(&cluster, cluster.primary(2), "{b}5", "value5");
 }
@@ -108,7 +132,10 @@ fn nodes_without_their_tables_get_their_slots_and_meet() {
 fn doubled_key_stays_with_its_owner_while_a_replica_of_the_target_has_the_old_value() {
     skip_without_server!();
     let cluster = boot(Cluster::of(3, 1));
-    let (owner, target, replica) = (cluster.primary(0), cluster.primary(1), cluster.replica(1));
+    let owner = cluster.primary(0);
+    let target = cluster.primary(1);
+    let replica = cluster.replica(1);
+
     // The replica must lack nothing before the first key moves.
     set(&cluster, target, "repl-ping-replica-period", "3600");
     write_keys(&cluster, owner, "b", "", 1);
@@ -119,9 +146,11 @@ fn doubled_key_stays_with_its_owner_while_a_replica_of_the_target_has_the_old_va
     await_that("the replica has the old value", || count_keys(&cluster, replica) == 1);
     assert_eq!(cluster.cli(replica, &["CLIENT", "PAUSE", "600000", "WRITE"]), "OK");
 
-    let (operator, call) = (Operator::new(), format!("close-slots {owner} {target} --yes"));
+    let operator = Operator::new();
+    let call = format!("close-slots {owner} {target} --yes");
     operator.run(&call).expect(1, "No further key is deleted");
     assert_eq!(cluster.cli(owner, &["GET", "{b}1"]), "newer");
+
     cluster.cli(replica, &["CLIENT", "UNPAUSE"]);
     operator.run(&call).expect(0, "Moved 1 key");
     await_value(&cluster, target, "{b}1", "newer");
@@ -145,6 +174,7 @@ fn open_slot_moves_when_the_replica_of_its_owner_has_caught_up() {
         cluster.cli(owner, &["INFO", "errorstats"]).contains("NOREPLICAS")
             || count_keys(&cluster, target) == 1
     });
+
     assert_eq!(cluster.cli(replica, &["CLIENT", "UNPAUSE"]), "OK");
     running.wait().expect(0, "Moved 1 key");
 }
@@ -154,39 +184,33 @@ fn open_slot_moves_over_tls_with_a_password_and_a_doubled_key_is_saved() {
     skip_without_server!();
     let authority = Authority::new();
     let (certificate, key) = authority.issue("node", "127.0.0.1");
-    let files = [authority.path("ca.pem"), certificate, key].map(|path| path.display().to_string());
+    let [ca, certificate, key] =
+        [authority.path("ca.pem"), certificate, key].map(|path| path.display().to_string());
     let shape = Cluster::of(3, 0)
         .password("test-only")
-        .conf("tls-port {spare}\ntls-cluster yes\ntls-auth-clients no");
-    let shape = shape.conf(&format!(
-        "tls-ca-cert-file {}\ntls-cert-file {}\ntls-key-file {}",
-        files[0], files[1], files[2]
-    ));
+        .conf("tls-port {spare}\ntls-cluster yes\ntls-auth-clients no")
+        .conf(&format!("tls-ca-cert-file {ca}\ntls-cert-file {certificate}\ntls-key-file {key}"));
     let cluster = boot(shape);
-    let (owner, target) = (cluster.primary(0), cluster.primary(1));
+    let owner = cluster.primary(0);
+    let target = cluster.primary(1);
     let operator = Operator::new().with("REDISCLI_AUTH", "test-only");
+
     write_keys(&cluster, owner, "b", "", 250);
     mark(&cluster, target, "IMPORTING", owner);
-    let copy = [
-        "MIGRATE",
-        "127.0.0.1",
-        &setting(&cluster, target, "tls-port"),
-        "{b}1",
-        "0",
-        "5000",
-        "COPY",
-        "AUTH",
-        "test-only",
-    ];
+    let port = setting(&cluster, target, "tls-port");
+    let copy = ["MIGRATE", "127.0.0.1", &port, "{b}1", "0", "5000", "COPY", "AUTH", "test-only"];
     assert_eq!(cluster.cli(owner, &copy), "OK");
     assert_eq!(cluster.cli(owner, &["SET", "{b}1", "newer"]), "OK");
+
     operator.run(&format!("close-slots {owner} --yes")).expect(1, &format!("close-slots {owner} {target}"));
+
     let printed = operator.run(&format!("close-slots {owner} {target} --yes")).expect(0, "Moved 250 keys");
     assert!(!printed.contains("test-only"));
-    assert_eq!(
-        [owner, target].map(|node| (count_keys(&cluster, node), has_marks(&cluster, node))),
-        [(0, false), (250, false)]
-    );
+    assert_eq!(count_keys(&cluster, owner), 0);
+    assert!(!has_marks(&cluster, owner));
+    assert_eq!(count_keys(&cluster, target), 250);
+    assert!(!has_marks(&cluster, target));
+
     await_value(&cluster, cluster.primary(2), "{b}1", "newer");
     let saved = std::fs::read_dir(operator.path("")).unwrap().next().unwrap().unwrap().path();
     assert!(String::from_utf8_lossy(&std::fs::read(saved).unwrap()).contains("value1"));
@@ -196,21 +220,27 @@ fn open_slot_moves_over_tls_with_a_password_and_a_doubled_key_is_saved() {
 fn first_error_of_migrate_and_a_signal_leave_all_keys_reachable() {
     skip_without_server!();
     let cluster = boot(Cluster::of(3, 0));
-    let (owner, target, operator) = (cluster.primary(0), cluster.primary(1), Operator::new());
+    let owner = cluster.primary(0);
+    let target = cluster.primary(1);
+    let operator = Operator::new();
     write_keys(&cluster, owner, "b", "", 200_000);
     assert_eq!(cluster.cli(owner, &["SETRANGE", "{b}huge", "20000000", "x"]), "20000001");
     mark(&cluster, owner, "MIGRATING", target);
+
     let call = format!("close-slots {owner} {target}");
     operator.run(&format!("{call} --dry-run")).expect(0, "\"{b}huge\"");
+
     set(&cluster, target, "maxmemory", "1");
     operator.run(&format!("{call} --yes")).expect(1, "has no memory for more keys");
     operator.run(&format!("{call} --yes --accept-risk")).expect(1, "OOM");
     assert!(cluster.cli(owner, &["INFO", "commandstats"]).contains("cmdstat_migrate:calls=1,"));
+
     set(&cluster, target, "maxmemory", "0");
     let running = operator.start(&format!("{call} --yes"));
     await_that("keys arrive", || count_keys(&cluster, target) > 0);
     running.interrupt("INT").expect(1, "stay open");
     await_value(&cluster, owner, "{b}7", "value7");
+
     operator.run(&format!("{call} --yes")).expect(0, "No slot is open");
     assert_eq!([owner, target].map(|node| count_keys(&cluster, node)), [0, 200_001]);
 }
@@ -220,14 +250,19 @@ fn owner_keeps_a_slot_whose_target_is_broken() {
     skip_without_server!();
     for fault in Fault::Killed.or_all() {
         let cluster = boot(Cluster::of(3, 0));
-        let (owner, target, operator) = (cluster.primary(0), cluster.primary(1), Operator::new());
+        let owner = cluster.primary(0);
+        let target = cluster.primary(1);
+        let operator = Operator::new();
         write_keys(&cluster, owner, "b", "", 5);
         mark(&cluster, owner, "MIGRATING", target);
         let _broken = fault.apply(&cluster, target);
+
         operator.run(&format!("close-slots {owner} {target} --yes")).expect(1, "does not reply");
         operator.run(&format!("close-slots {owner} --yes")).expect(1, "do not come back");
         operator.run(&format!("close-slots {owner} --yes --accept-risk")).expect(0, "do not come back");
-        assert_eq!((has_marks(&cluster, owner), count_keys(&cluster, owner)), (false, 5));
+
+        assert!(!has_marks(&cluster, owner));
+        assert_eq!(count_keys(&cluster, owner), 5);
     }
 }
 
@@ -235,9 +270,12 @@ fn owner_keeps_a_slot_whose_target_is_broken() {
 #[ignore = "needs Valkey 9; make repair"]
 fn keys_of_all_databases_move() {
     let cluster = boot(Cluster::of(3, 1).conf("cluster-databases 4"));
-    let (owner, target) = (cluster.primary(0), cluster.primary(1));
+    let owner = cluster.primary(0);
+    let target = cluster.primary(1);
     assert_eq!(cluster.cli(owner, &["-n", "3", "SET", "{b}1", "third"]), "OK");
     mark(&cluster, target, "IMPORTING", owner);
+
     Operator::new().run(&format!("close-slots {owner} {target} --yes")).expect(0, "Moved 1 key.");
+
     assert_eq!(cluster.cli(target, &["-n", "3", "GET", "{b}1"]), "third");
 }
