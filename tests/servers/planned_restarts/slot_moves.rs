@@ -75,6 +75,7 @@ fn expect_promise_kept(cluster: &Cluster, plan: &Json) {
         )
     });
     let promised: BTreeMap<_, _> = promised.collect();
+    assert!(!promised.is_empty(), "the plan names no node: {plan:#}");
 
     await_that("all node tables have the new owners", || {
         let real = count(cluster);

@@ -17,9 +17,13 @@ async fn reads_replies_of_a_cluster_with_thousands_of_nodes() {
         nodes = nodes.hostname(&name, &format!("{name}.{}", "h".repeat(240)));
     }
     // Valkey keeps a log of a thousand migrations.
-    let nodes = (0..1000).fold(nodes, |nodes, _| nodes.atomic("m1", "m2", 0..=15, "success"));
+    for _ in 0..1000 {
+        nodes = nodes.atomic("m1", "m2", 0..=15, "success");
+    }
     let node = FakeNode::answering(answers(&nodes.replies_of("m1"))).spawn().await;
+
     let replies = TestClient::with_timeout(cluster(), node.target(), Duration::from_secs(20)).query().await;
+
     assert_eq!(replies.error, None);
     let snapshot = parse_replies(&replies, &mut ParseCache::default());
     assert_eq!(snapshot.cluster_nodes.unwrap().table.rows.len(), 3000);
@@ -32,13 +36,16 @@ async fn reads_replies_of_a_cluster_with_thousands_of_nodes() {
 async fn keeps_a_short_info_of_a_server_with_many_error_codes() {
     let node = FakeNode::healthy().spawn().await;
     let mut client = TestClient::with_timeout(cluster(), node.target(), Duration::from_secs(20));
-    let short = client.query().await.reply_to(CommandId::Info).unwrap().reply.text().unwrap().to_owned();
+    let first = client.query().await;
+    let short = first.reply_to(CommandId::Info).unwrap().reply.text().unwrap().to_owned();
 
     let codes: String = (0..100_000).map(|id| format!("errorstat_last_{id:032}:count=2\r\n")).collect();
     let long = short.replace("# Errorstats\r\n", &format!("# Errorstats\r\n{codes}"));
     assert!(long.len() > 4 << 20);
     node.set_reply("INFO", Reply::Bulk(long.into_bytes()));
+
     let replies = client.query().await;
+
     assert_eq!(replies.error, None);
     let text = replies.reply_to(CommandId::Info).unwrap().reply.text().unwrap();
     assert_eq!(text, short + "errorstat_other:count=200000\r\n");

@@ -40,21 +40,13 @@ fn only_the_settings_are_missing_without_permission_for_config() {
         return;
     }
     let cluster = Cluster::of(3, 0).boot();
-    cluster.all(&[
-        "ACL",
-        "SETUSER",
-        "mon",
-        "on",
-        ">pw",
-        "-@all",
-        "+ping",
-        "+info",
-        "+cluster|info",
-        "+cluster|nodes",
-    ]);
+    let rights = ["-@all", "+ping", "+info", "+cluster|info", "+cluster|nodes"];
+    cluster.all(&[&["ACL", "SETUSER", "mon", "on", ">pw"], &rights[..]].concat());
+
     let exporter = Exporter::start(&[&seed_url("mon", "pw", cluster.primary(0))]);
     let samples =
         exporter.until("all nodes reply", |s| s.find("rediscluster_nodes_reachable", &[]) == Some(3.0));
+
     for node in cluster.nodes() {
         let command =
             |name| samples.value("rediscluster_node_probe_up", &[("redis_node", node), ("probe", name)]);
@@ -70,6 +62,7 @@ fn only_the_settings_are_missing_without_permission_for_config() {
 fn check_report(seed: &str) -> Value {
     let mut command = Command::new(env!("CARGO_BIN_EXE_redis-cluster-exporter"));
     command.args(["check", "--format", "json", "--poll.interval", "1s", seed]);
+
     let output = command.output().expect("the program");
     let report: Value = serde_json::from_slice(&output.stdout).expect("JSON");
     report["clusters"][0].clone()
@@ -84,10 +77,13 @@ fn commands_of_the_note_add_the_missing_optional_permissions() {
     let required = ["+info", "+cluster|info", "+cluster|nodes"];
     cluster.all(&[&["ACL", "SETUSER", "watcher", "on", ">pw", "-@all"], &required[..]].concat());
     let seed = seed_url("watcher", "pw", cluster.primary(0));
+
     let before = check_report(&seed);
-    assert_eq!((&before["verdict"], &before["findings"]), (&json!("ok"), &json!([])), "{before:#}");
+    assert_eq!(before["verdict"], "ok", "{before:#}");
+    assert_eq!(before["findings"], json!([]), "{before:#}");
     let notes = before["notes"].as_array().expect("notes");
     assert_eq!(notes.len(), 2, "CONFIG GET has its own: {notes:#?}");
+
     let commands: Vec<_> =
         notes.iter().flat_map(|note| note["commands"].as_array().expect("commands")).collect();
     assert_eq!(commands.len(), 2 * cluster.nodes().len());
@@ -96,8 +92,10 @@ fn commands_of_the_note_add_the_missing_optional_permissions() {
         let output = Command::new("sh").args(["-c", &line]).output().expect("a shell");
         assert_eq!(String::from_utf8_lossy(&output.stdout).trim(), "OK", "{line}");
     }
+
     let after = check_report(&seed);
-    assert_eq!((&after["verdict"], &after["notes"]), (&json!("ok"), &json!([])), "{after:#}");
+    assert_eq!(after["verdict"], "ok", "{after:#}");
+    assert_eq!(after["notes"], json!([]), "{after:#}");
     let granted = cluster.cli(cluster.primary(0), &["ACL", "DRYRUN", "watcher", "CLUSTER", "RESET"]);
     assert!(granted != "OK", "the commands granted more than the note lists");
 }
@@ -110,6 +108,7 @@ fn node_is_down_without_permission_for_cluster_commands() {
     let cluster = Cluster::of(1, 0).boot();
     let address = cluster.primary(0);
     cluster.all(&["ACL", "SETUSER", "mon", "on", ">pw", "-@all", "+ping", "+info"]);
+
     let exporter = Exporter::start(&[&seed_url("mon", "pw", address)]);
     let samples = exporter.fresh();
     assert_eq!(samples.value("rediscluster_node_up", &[("redis_node", address)]), 0.0);
@@ -134,6 +133,7 @@ fn refused_key_count_is_logged_once_by_each_primary() {
     let often = "poll: { sweep_interval: 1s }";
     let exporter =
         Exporter::with_file(&format!("{often}\nclusters: [{{ name: e2e, seeds: [\"{seed}\"] }}]\n"));
+
     let refused = [("probe", "cluster_countkeysinslot")];
     exporter.until("all primaries have refused", |s| {
         s.all("rediscluster_node_probe_up", &refused).filter(|(_, up)| *up == 0.0).count() == 3
@@ -141,6 +141,7 @@ fn refused_key_count_is_logged_once_by_each_primary() {
     for _ in 0..5 {
         exporter.fresh();
     }
+
     for node in cluster.nodes() {
         let log = cluster.cli(node, &["ACL", "LOG"]);
         let lines: Vec<&str> = log.lines().collect();
@@ -157,10 +158,21 @@ fn healthy_cluster_has_no_note_with_the_newest_acl_line_that_its_servers_accept(
     }
     let cluster = Cluster::of(3, 1).boot();
     let lines = ACL_SERVERS.map(|(_, since)| acl_line(since).replace(">PASSWORD", ">pw"));
-    let mut commands = lines.iter().rev().map(|line| Vec::from_iter(line.split(' ')));
-    let words = commands.find(|words| cluster.cli(cluster.primary(0), words) == "OK").expect("a line");
+    let mut accepted = None;
+    for line in lines.iter().rev() {
+        let words = Vec::from_iter(line.split(' '));
+        let reply = cluster.cli(cluster.primary(0), &words);
+        if reply == "OK" {
+            accepted = Some(words);
+            break;
+        }
+    }
+    let words = accepted.expect("a line");
     cluster.all(&words);
+
     let report = check_report(&seed_url(words[2], "pw", cluster.primary(0)));
-    assert_eq!((&report["verdict"], &report["findings"]), (&json!("ok"), &json!([])), "{report:#}");
+
+    assert_eq!(report["verdict"], "ok", "{report:#}");
+    assert_eq!(report["findings"], json!([]), "{report:#}");
     assert!(!report.to_string().contains("optional_rights_missing"), "{report:#}");
 }

@@ -20,7 +20,7 @@ use redis_cluster_exporter::status::{ClusterStatus, render_cluster_page, render_
 const DESKTOP: (u32, u32) = (1200, 900);
 const PHONE: (u32, u32) = (390, 844);
 
-/// Highest height of a screenshot.
+/// Greatest height of a screenshot.
 const MAX_HEIGHT: u32 = 1500;
 
 /// An exporter that watches several clusters, and a browser that shows its pages.
@@ -53,7 +53,8 @@ impl BrowserTest {
                 let name = format!("{name}{size}{scheme}");
                 self.browser.look(width, height, dark);
                 self.browser.is_sound(&name);
-                if screenshots() == "all" || kept.contains(&&*format!("{size}{scheme}")) {
+                let suffix = format!("{size}{scheme}");
+                if screenshots() == "all" || kept.contains(&suffix.as_str()) {
                     self.save_screenshot(&name, "body", "footer + *");
                 }
             }
@@ -88,6 +89,7 @@ fn findings_are_visible_and_their_commands_can_be_copied() {
         // Each key belongs to one primary; the other two reject it.
         cluster.cli(node, &["SET", &format!("key:{n}"), "value"]);
     }
+
     let seeds = [
         ("orders", cluster.primary(0).to_owned()),
         ("sessions", small.primary(0).to_owned()),
@@ -118,6 +120,7 @@ fn healthy(stage: &BrowserTest) {
         "the unreachable cluster is listed first",
         "document.querySelector('tbody tr').innerText.includes('archive')",
     );
+
     browser.click("a[href='/clusters/orders']");
     browser.until(
         "the cluster's page",
@@ -125,6 +128,7 @@ fn healthy(stage: &BrowserTest) {
     );
     // The mouse has no effect before the script is loaded.
     browser.until("the page is complete", "document.readyState === 'complete'");
+
     assert_eq!(browser.eval("document.querySelectorAll('.matrix td.ok').length"), 36);
     await_that("the slots below the mouse are named", || {
         browser.point("#verdict");
@@ -132,6 +136,7 @@ fn healthy(stage: &BrowserTest) {
         browser.text("#slot-info").starts_with("slots 0-5460")
     });
     stage.check_and_save("page-healthy", &[]);
+
     // A path with the name of an unknown cluster.
     stage.open("/clusters/nobody");
     assert!(browser.text("body").starts_with("404"));
@@ -139,17 +144,21 @@ fn healthy(stage: &BrowserTest) {
 }
 
 fn open_slot(stage: &BrowserTest, cluster: &Cluster) {
-    let (source, target) = (cluster.primary(0), cluster.primary(1));
-    let (from, to) = (id(cluster, source), id(cluster, target));
+    let source = cluster.primary(0);
+    let target = cluster.primary(1);
+    let source_id = id(cluster, source);
+    let target_id = id(cluster, target);
     stage.open("/clusters/orders");
     stage.browser.eval("window.same = true");
-    assert_eq!(cluster.cli(target, &["CLUSTER", "SETSLOT", "42", "IMPORTING", &from]), "OK");
-    assert_eq!(cluster.cli(source, &["CLUSTER", "SETSLOT", "42", "MIGRATING", &to]), "OK");
-    stage
-        .browser
-        .until("the open slot, without a reload", "document.querySelector('.map .open path') && window.same");
+
+    assert_eq!(cluster.cli(target, &["CLUSTER", "SETSLOT", "42", "IMPORTING", &source_id]), "OK");
+    assert_eq!(cluster.cli(source, &["CLUSTER", "SETSLOT", "42", "MIGRATING", &target_id]), "OK");
+
+    let is_shown = "document.querySelector('.map .open path') && window.same";
+    stage.browser.until("the open slot, without a reload", is_shown);
     assert!(stage.browser.text("#slots").contains(&format!("migrating from {source} to {target}")));
     stage.check_and_save("page-open-slot", &[]);
+
     for node in [target, source] {
         assert_eq!(cluster.cli(node, &["CLUSTER", "SETSLOT", "42", "STABLE"]), "OK");
     }
@@ -159,6 +168,7 @@ fn open_slot(stage: &BrowserTest, cluster: &Cluster) {
 fn hung_node(stage: &BrowserTest, cluster: &Cluster) {
     let node = cluster.replica(2);
     stage.open("/clusters/orders");
+
     cluster.stop(node);
     stage.browser.until("the matrix shows the hanging node", "document.querySelector('.matrix .silent')");
     stage.wait_for_finding("node_failed");
@@ -166,21 +176,25 @@ fn hung_node(stage: &BrowserTest, cluster: &Cluster) {
     assert!(views.contains(&format!("{node}\tunreachable: no complete reply within 900 ms")), "{views}");
     assert!(stage.browser.text("#shards").contains("unreachable: timeout"));
     stage.check_and_save("page-hung-node", &[]);
+
     cluster.resume(node);
-    stage
-        .browser
-        .until("the node replies again", "!document.querySelector('.matrix .silent, .matrix .failed')");
+    let is_gone = "!document.querySelector('.matrix .silent, .matrix .failed')";
+    stage.browser.until("the node replies again", is_gone);
 }
 
 fn split_brain(stage: &BrowserTest, cluster: &Cluster, bus: &BusRelays) {
     let browser = &stage.browser;
-    let (cut, candidate) = (cluster.primary(0), cluster.replica(0));
+    let cut = cluster.primary(0);
+    let candidate = cluster.replica(0);
     set(cluster, cut, "cluster-node-timeout", "60000");
-    // Its commands lack the temporary path of a configuration file, so the pictures show its page.
+
+    // The commands of this exporter lack the temporary path of a configuration file, so the screenshots show its page.
     let flags = ["--cluster.name", "orders", "--poll.interval", "1s", candidate];
     let without_file = Exporter::with_flags_through(&[], &flags);
     stage.open("/clusters/orders");
+
     bus.isolate(&[cut]);
+
     stage.wait_for_finding("split_brain");
     await_that("the isolated primary accepts writes", || {
         cluster.cli(cut, &["SET", "{06S}split", "x"]) == "OK"
@@ -212,10 +226,9 @@ fn split_brain(stage: &BrowserTest, cluster: &Cluster, bus: &BusRelays) {
         &format!("document.querySelector({button:?}).innerText.startsWith('Copied')"),
     );
     let save = format!("redis-cluster-exporter repair save {cut} keys-");
-    assert!(
-        command.as_str().is_some_and(|line| line.starts_with(&save) && !line.contains("--yes")),
-        "{command}"
-    );
+    let line = command.as_str().expect("a command line");
+    assert!(line.starts_with(&save), "{command}");
+    assert!(!line.contains("--yes"), "{command}");
     assert_eq!(browser.clipboard(), command);
 
     browser.until(
@@ -223,6 +236,7 @@ fn split_brain(stage: &BrowserTest, cluster: &Cluster, bus: &BusRelays) {
         &format!("!document.querySelector({button:?}).innerText.startsWith('Copied')"),
     );
     stage.check_and_save("page-split-brain", &[]);
+
     browser.look(PHONE.0, PHONE.1, false);
     let bottom = format!("document.querySelector({button:?}).getBoundingClientRect().bottom + scrollY");
     assert!(browser.eval(&bottom).as_f64().unwrap() < PHONE.1.into(), "the first command needs scrolling");
@@ -237,6 +251,7 @@ fn split_brain(stage: &BrowserTest, cluster: &Cluster, bus: &BusRelays) {
 
     stage.open("/");
     stage.check_and_save("page-fleet", &[""]);
+
     stage.open("/clusters/orders");
     browser.click("#check-split_brain a.runbook");
     browser.until("the runbook", "location.pathname === '/runbooks/split_brain'");
@@ -249,12 +264,15 @@ fn incident(stage: &BrowserTest) {
     let browser = &stage.browser;
     stage.open("/clusters/orders");
     browser.until("the incident is listed", "document.querySelector('.incident')");
-    // The findings above it change their height from poll to poll, so a click could miss.
+    // The findings above the incident change their height from poll to poll, so a click could miss.
     browser.eval("document.querySelector('.incident').open = true");
     stage.check_and_save("page-incidents", &[]);
-    stage.open(browser.eval("document.querySelector('.incident a').pathname").as_str().unwrap());
+
+    let path = browser.eval("document.querySelector('.incident a').pathname");
+    stage.open(path.as_str().unwrap());
     assert!(browser.text("#timeline-1").contains("split_brain: Split brain"), "{}", browser.text("body"));
     stage.check_and_save("page-open-incident", &[]);
+
     browser.eval("document.querySelector('#markdown button').focus()");
     browser.press("Enter");
     browser.until("copied", "document.querySelector('#markdown button').innerText.startsWith('Copied')");
@@ -267,21 +285,27 @@ fn large_pages(stage: &BrowserTest) {
     stage.open("/runbooks");
     let long_name = Address::new("orders-leader-5.orders-leader-headless.production.svc.cluster.local", 6379);
     for size in [12, 100] {
-        let (primary, replica) = (format!("m{}", size / 2), format!("r{}", size / 2));
+        let primary = format!("m{}", size / 2);
+        let replica = format!("r{}", size / 2);
         let healthy = simulated_cluster::Cluster::healthy(size / 2, 1).at(&primary, &long_name);
         let mut broken = healthy.clone();
         for node in [&primary, &replica] {
             broken = broken.kill(node).seen_by_all(node, FailureFlag::Fail);
         }
-        let results = [analyze(&broken).0, analyze(&healthy).0];
-        let now = results[0].view.polled_at.into();
-        let mut fleet = vec![ClusterStatus { name: "sessions", result: Some(&results[1]), now }; size.into()];
-        fleet[0] = ClusterStatus { name: "orders", result: Some(&results[0]), now };
-        for (name, html) in
-            [("nodes", render_cluster_page(&fleet[0])), ("clusters", render_start_page(&fleet, false))]
-        {
+
+        let broken_result = analyze(&broken).0;
+        let healthy_result = analyze(&healthy).0;
+        let now = broken_result.view.polled_at.into();
+        let mut fleet =
+            vec![ClusterStatus { name: "sessions", result: Some(&healthy_result), now }; size.into()];
+        fleet[0] = ClusterStatus { name: "orders", result: Some(&broken_result), now };
+
+        let cluster_page = render_cluster_page(&fleet[0]);
+        let start_page = render_start_page(&fleet, false);
+        for (name, html) in [("nodes", cluster_page), ("clusters", start_page)] {
             let page = format!("new DOMParser().parseFromString({}, 'text/html')", serde_json::json!(html));
             stage.browser.eval(&format!("document.body.replaceWith({page}.body)"));
+
             stage.check_and_save(&format!("page-{size}-{name}"), &[]);
             let height = stage.browser.eval("document.body.scrollHeight").as_u64().unwrap();
             assert!(height < 5800, "{size} {name}: {height} px");
@@ -292,23 +316,24 @@ fn large_pages(stage: &BrowserTest) {
 fn keyboard(stage: &BrowserTest) {
     let browser = &stage.browser;
     stage.open("/clusters/orders");
+
     browser.press("Tab");
     assert_eq!(browser.eval("document.activeElement.innerText"), "Skip to content");
-    assert_eq!(
-        browser.eval("document.activeElement.getBoundingClientRect().height > 10"),
-        true,
-        "the link is invisible"
-    );
+    let is_visible = browser.eval("document.activeElement.getBoundingClientRect().height > 10");
+    assert_eq!(is_visible, true, "the link is invisible");
+
     browser.press("Enter");
     browser.until("the content has the focus", "document.activeElement.id === 'main'");
-    let seen = "getComputedStyle(document.activeElement).outlineStyle !== 'none'";
+
+    let has_outline = "getComputedStyle(document.activeElement).outlineStyle !== 'none'";
     let mut steps = 0;
     while browser.eval("document.activeElement.matches('button.copy')") != true {
         browser.press("Tab");
-        assert_eq!(browser.eval(seen), true, "{}", browser.eval("document.activeElement.outerHTML"));
+        assert_eq!(browser.eval(has_outline), true, "{}", browser.eval("document.activeElement.outerHTML"));
         steps += 1;
         assert!(steps < 50, "no command can be reached by keyboard");
     }
+
     let command = browser.eval("document.activeElement.dataset.copy");
     browser.press("Enter");
     browser.until("copied", "document.activeElement.innerText.startsWith('Copied')");
@@ -319,16 +344,20 @@ fn without_scripts(stage: &BrowserTest) {
     let browser = &stage.browser;
     browser.scripts(false);
     stage.open("/clusters/orders");
+
     assert!(browser.text("#check-split_brain").contains("repair save"));
     assert_eq!(browser.eval("getComputedStyle(document.querySelector('button.copy')).display"), "none");
     assert_eq!(browser.eval("document.querySelector('meta[http-equiv=refresh]')?.content"), "30");
+
     browser.scripts(true);
 }
 
 fn stopped_exporter(stage: BrowserTest) {
     let BrowserTest { browser, exporter } = stage;
     browser.open(&format!("http://{}/clusters/orders", exporter.address));
+
     assert!(exporter.terminate().success());
+
     browser.until(
         "the page says that it is out of date",
         "document.getElementById('freshness').innerText.startsWith('Not refreshed since')",

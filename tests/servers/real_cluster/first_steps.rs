@@ -36,7 +36,8 @@ fn commands_of_the_first_page_set_up_alerts() {
 
     assert_eq!(run_script(dir.path(), files), (0, String::new()));
     let (code, printed) = run_script(dir.path(), user);
-    assert!(code == 0 && printed.matches(": OK").count() == 6, "{printed}");
+    assert_eq!(code, 0, "{printed}");
+    assert_eq!(printed.matches(": OK").count(), 6, "{printed}");
 
     let after_user = blocks.join("");
     for line in after_user.replace("WEBHOOK_URL", "http://127.0.0.1:1/").lines() {
@@ -52,7 +53,8 @@ fn commands_of_the_first_page_set_up_alerts() {
         assert!(code == 0 || (code == 1 && printed.contains("3 of 3 nodes reachable")), "{line}: {printed}");
     }
 
-    let (_, printed) = run_script(dir.path(), "redis-cluster-exporter export monitoring");
+    let (code, printed) = run_script(dir.path(), "redis-cluster-exporter export monitoring");
+    assert_eq!(code, 0, "{printed}");
     assert!(!printed.contains("To do"), "{printed}");
 }
 
@@ -73,10 +75,8 @@ fn commands_in_a_shell_find_the_password_of_the_service() {
 
     let check = || run_script(dir.path(), "redis-cluster-exporter check --config.file config.yaml").1;
     let printed = check();
-    assert!(
-        printed.contains("without its login file") && !printed.contains("Create the exporter's user"),
-        "{printed}"
-    );
+    assert!(printed.contains("without its login file"), "{printed}");
+    assert!(!printed.contains("Create the exporter's user"), "{printed}");
 
     fs::write(dir.path().join("credentials/orders"), "example\n").unwrap();
     let printed = check();

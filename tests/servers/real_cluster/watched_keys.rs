@@ -41,13 +41,27 @@ fn find_length(samples: &Samples, key: &str) -> Option<f64> {
 fn run_with_config(config: &str, arguments: &[&str]) -> (Option<i32>, String) {
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&file, config).unwrap();
+
     run(&[arguments, &["--config.file", file.path().to_str().unwrap()]].concat())
+}
+
+/// Sends these commands to the first primary, until it accepts one. Fails if it accepts none.
+#[track_caller]
+fn run_first_accepted<'a>(cluster: &Cluster, lines: impl Iterator<Item = &'a str>) {
+    for line in lines {
+        let reply = cluster.cli(cluster.primary(0), &Vec::from_iter(line.split(' ')));
+        if reply == "OK" {
+            return;
+        }
+    }
+    panic!("the server accepts none of the commands");
 }
 
 /// The notes of `check` about watched keys that lack metrics.
 fn list_notes(config: &str) -> Vec<Value> {
     const ABOUT_CONTENTS: [&str; 3] =
         ["watched_keys_never_seen", "stream_groups_at_oldest_entry", "stream_lag_unknown"];
+
     let mut notes = list_all_notes(config);
     notes.retain(|note| !ABOUT_CONTENTS.contains(&note["note"].as_str().unwrap()));
     notes

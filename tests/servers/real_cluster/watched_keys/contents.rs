@@ -37,6 +37,7 @@ fn each_key_has_one_series_whatever_its_type_and_name() {
     write(&cluster, &["SADD", "celery", "a", "b", "c", "d", "e"]);
     write(&cluster, &["DEL", "jobs"]);
     write(&cluster, &["SET", "queue", "text"]);
+
     let samples = exporter.fresh();
     assert_eq!(
         keys.map(|key| find_length(&samples, key)),
@@ -92,6 +93,7 @@ fn groups_have_their_counts_and_an_age_where_the_id_is_a_time() {
     let samples = exporter.fresh();
     let read = |name, key, group| samples.find(name, &[("key", key), ("group", group)]);
     let has_lag = cluster.cli(node, &["XINFO", "GROUPS", "orders"]).contains("lag");
+
     assert_eq!(find_length(&samples, "orders"), Some(30.0));
     assert_eq!(samples.value(GROUPS, &[("key", "orders")]), 2.0);
     assert_eq!(read(LAG, "orders", "workers"), has_lag.then_some(20.0));
@@ -99,17 +101,20 @@ fn groups_have_their_counts_and_an_age_where_the_id_is_a_time() {
     assert_eq!(read("rediscluster_stream_group_consumers", "orders", "workers"), Some(1.0));
     assert_eq!(read(AGE, "orders", "idle"), Some(0.0));
     assert!((7200.0..10_800.0).contains(&read(AGE, "jobs", "workers").unwrap()));
-    assert_eq!((read(PENDING, "numbered", "workers"), read(AGE, "numbered", "workers")), (Some(1.0), None));
+    assert_eq!(read(PENDING, "numbered", "workers"), Some(1.0));
+    assert_eq!(read(AGE, "numbered", "workers"), None);
 
     // After a deletion among the unread entries, a server no longer knows the lag.
     let newest = cluster.cli(node, &["XREVRANGE", "orders", "+", "-", "COUNT", "2"]);
     write(&cluster, &["XDEL", "orders", newest.lines().nth(3).unwrap()]);
     write(&cluster, &["XGROUP", "DESTROY", "orders", "idle"]);
     write(&cluster, &["DEL", "jobs"]);
+
     let samples = exporter.fresh();
     assert_eq!(samples.find(LAG, &[("key", "orders")]), None);
     assert_eq!(samples.all(PENDING, &[("key", "orders")]).count(), 1);
-    assert_eq!((find_length(&samples, "jobs"), samples.find(PENDING, &[("key", "jobs")])), (Some(0.0), None));
+    assert_eq!(find_length(&samples, "jobs"), Some(0.0));
+    assert_eq!(samples.find(PENDING, &[("key", "jobs")]), None);
 }
 
 #[test]
@@ -119,6 +124,7 @@ fn groups_past_the_limits_are_a_note_and_harm_no_other_metric() {
     }
     let cluster = Cluster::of(1, 0).boot();
     let node = cluster.primary(0);
+
     let create = "for i = 1, ARGV[1] do redis.call('XGROUP', 'CREATE', KEYS[1], i .. string.rep('g', ARGV[2]), 0, 'MKSTREAM') end";
     // The last list is longer than any reply that the exporter accepts.
     for (key, groups, name_bytes) in
@@ -138,7 +144,8 @@ fn groups_past_the_limits_are_a_note_and_harm_no_other_metric() {
 
     let notes = list_notes(&write_config(node, &keys));
     let left_out = notes[0]["evidence"]["keys"].as_str().unwrap();
-    assert!(left_out.contains("\"many\" (50 of 150)") && left_out.contains("\"huge\" (all)"), "{left_out}");
+    assert!(left_out.contains("\"many\" (50 of 150)"), "{left_out}");
+    assert!(left_out.contains("\"huge\" (all)"), "{left_out}");
 }
 
 #[test]
@@ -154,15 +161,17 @@ fn no_key_is_read_by_default_or_for_a_capture() {
     let directory = tempfile::tempdir().unwrap();
     let out = directory.path().join("capture");
     let out = out.to_str().unwrap();
-    assert_eq!(
-        run_with_config(&write_config(node, &["private-queue"]), &["capture", "--out", out]).0,
-        Some(0)
-    );
+    let (code, _) = run_with_config(&write_config(node, &["private-queue"]), &["capture", "--out", out]);
+    assert_eq!(code, Some(0));
+
     let files = run("sh", &["-c", "cat \"$0\"/*/*", out]);
-    assert!(files.contains("cluster_state:ok") && !files.contains("private-queue"));
+    assert!(files.contains("cluster_state:ok"));
+    assert!(!files.contains("private-queue"));
 
     let commands = cluster.cli(node, &["INFO", "commandstats"]);
-    assert!(["type", "asking", "llen"].iter().all(|name| !commands.contains(&format!("cmdstat_{name}:"))));
+    for name in ["type", "asking", "llen"] {
+        assert!(!commands.contains(&format!("cmdstat_{name}:")), "{name}");
+    }
 }
 
 #[test]
@@ -185,7 +194,8 @@ fn list_of_groups_that_the_server_cuts_off_costs_no_other_metric() {
     assert_eq!(samples.all(LENGTH, &[]).count(), 2);
     exporter.fresh();
     let page = exporter.get("/api/v1/clusters", "application/json").unwrap().body;
-    assert!(page.contains("watched_keys_not_read") && page.contains("leaking"), "{page}");
+    assert!(page.contains("watched_keys_not_read"), "{page}");
+    assert!(page.contains("leaking"), "{page}");
     let report: serde_json::Value = serde_json::from_str(&page).unwrap();
     assert!(!report["clusters"][0]["findings"].to_string().contains("clients_rejected"), "{page}");
 }

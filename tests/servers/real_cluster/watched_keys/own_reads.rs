@@ -32,6 +32,7 @@ fn only_the_commands_of_an_application_count_also_if_they_are_the_same() {
     let node = cluster.primary(0);
     fill_stream(&cluster, node, "orders");
     cluster.cli(node, &["RPUSH", "celery", "a"]);
+
     let exporter = start_exact_exporter(node, &["orders", "celery", "missing"]);
     let count = |samples: &Samples| [REQUESTS, HITS, MISSES].map(|name| samples.value(name, &[]));
     assert_eq!(count(&await_polls(&exporter, 4)), [0.0; 3]);
@@ -50,8 +51,8 @@ fn only_the_commands_of_an_application_count_also_if_they_are_the_same() {
     assert_eq!(samples.value("rediscluster_node_requests_failed_total", &[]), 0.0);
 
     assert_eq!(cluster.cli(node, &["CONFIG", "RESETSTAT"]), "OK");
-    let [requests, hits, misses] = count(&await_polls(&exporter, 2));
-    assert_eq!(count(&await_polls(&exporter, 3)), [requests, hits, misses]);
+    let after_reset = count(&await_polls(&exporter, 2));
+    assert_eq!(count(&await_polls(&exporter, 3)), after_reset);
 }
 
 #[test]
@@ -62,7 +63,11 @@ fn reads_of_a_second_exporter_are_no_requests() {
     let cluster = Cluster::of(1, 0).boot();
     let node = cluster.primary(0);
     fill_stream(&cluster, node, "orders");
-    let pair = [0, 1].map(|_| start_exact_exporter(node, &["orders", "missing"]));
+
+    let pair = [
+        start_exact_exporter(node, &["orders", "missing"]),
+        start_exact_exporter(node, &["orders", "missing"]),
+    ];
     await_polls(&pair[1], 2);
 
     cluster.cli(node, &["-r", "5", "XLEN", "orders"]);
@@ -83,6 +88,7 @@ fn reads_do_not_make_a_key_look_used() {
     cluster.kill(node);
     cluster.start_program(node, "valkey-9");
     await_that("the node serves", || cluster.cli(node, &["CLUSTER", "INFO"]).contains("cluster_state:ok"));
+
     fill_stream(&cluster, node, "orders");
     let read_frequency = || cluster.cli(node, &["OBJECT", "FREQ", "orders"]).parse::<u32>().unwrap();
     let before = read_frequency();
@@ -101,6 +107,7 @@ fn errors_of_an_earlier_run_are_in_no_counter() {
     let node = cluster.primary(0);
     let fail = || cluster.cli(node, &["XPENDING", "orders", "gone", "-", "+", "1"]);
     let count = |samples: &Samples| samples.value("rediscluster_node_errors_total", &[("error", "NOGROUP")]);
+
     fail();
 
     let exporter = start_exact_exporter(node, &["orders"]);
@@ -119,6 +126,7 @@ fn denied_reads_of_a_second_exporter_are_no_failed_requests() {
     let node = cluster.primary(0);
     create_user(&cluster, true);
     cluster.all(&["ACL", "SETUSER", "monitor", "+type"]);
+
     let names = Vec::from_iter((0..200).map(|number| format!("queue:{number}")));
     let keys = Vec::from_iter(names.iter().map(String::as_str));
     let witnesses = [start_exact_exporter(node, &["orders"]), start_exact_exporter(node, &[])];

@@ -2,7 +2,10 @@
 
 use serde_json::{Value, json};
 
-use super::{LENGTH, PENDING, find_length, list_notes, run_with_config, set_slow_interval, write_config};
+use super::{
+    LENGTH, PENDING, find_length, list_notes, run_first_accepted, run_with_config, set_slow_interval,
+    write_config,
+};
 use crate::common::exporter::Exporter;
 use crate::common::real_servers::{Cluster, available, cli, cli_program, server};
 use crate::common::streams::fill_stream;
@@ -13,7 +16,8 @@ const KEYS: [&str; 3] = ["orders", "a*", "it's $(x) \"y\"\n+@all"];
 
 fn run_commands(note: &Value) {
     for command in note["commands"].as_array().unwrap() {
-        run("sh", &["-c", &command.as_str().unwrap().replacen("redis-cli", &cli_program(), 1)]);
+        let line = command.as_str().unwrap().replacen("redis-cli", &cli_program(), 1);
+        run("sh", &["-c", &line]);
     }
 }
 
@@ -30,8 +34,7 @@ fn user_of_access_reads_only_the_lengths_of_these_keys() {
 
     let (_, page) = run_with_config(&config, &["access"]);
     let lines = page.lines().rev().filter(|line| line.starts_with("ACL SETUSER monitor +type"));
-    let mut commands = lines.map(|line| Vec::from_iter(line.split(' ')));
-    assert!(commands.any(|words| cluster.cli(node, &words) == "OK"));
+    run_first_accepted(&cluster, lines);
 
     // The saved user must not keep the server from starting.
     assert_eq!(cluster.cli(node, &["CONFIG", "REWRITE"]), "OK");
@@ -43,6 +46,7 @@ fn user_of_access_reads_only_the_lengths_of_these_keys() {
         Exporter::with_file(&config).until("all keys are read", |it| it.all(LENGTH, &[]).count() == 3);
     assert_eq!(samples.value(PENDING, &[]), 10.0);
     assert_eq!(list_notes(&config), [json!(null); 0]);
+
     for words in [
         &["TYPE", "ab"][..],
         &["XRANGE", "orders", "-", "+"],
@@ -67,7 +71,9 @@ fn missing_permission_is_a_note_whose_commands_add_it() {
     let exporter = Exporter::with_file(&set_slow_interval(&config, "5s"));
 
     let samples = exporter.until("the allowed key is read", |it| find_length(it, "orders") == Some(30.0));
-    assert_eq!((samples.all(LENGTH, &[]).count(), samples.all(PENDING, &[]).count()), (1, 0));
+    assert_eq!(samples.all(LENGTH, &[]).count(), 1);
+    assert_eq!(samples.all(PENDING, &[]).count(), 0);
+
     exporter.fresh();
     let samples = exporter.fresh();
     assert_eq!(samples.value("rediscluster_nodes_reachable", &[]), 6.0);

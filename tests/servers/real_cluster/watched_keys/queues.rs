@@ -2,7 +2,9 @@
 
 use serde_json::{Value, json};
 
-use super::{LENGTH, PENDING, list_all_notes, run_with_config, start_exporter, write_config};
+use super::{
+    LENGTH, PENDING, list_all_notes, run_first_accepted, run_with_config, start_exporter, write_config,
+};
 use crate::common::exporter::{CLUSTER, Exporter};
 use crate::common::real_servers::{Cluster, available, cli_program, server};
 use crate::common::streams::fill_stream;
@@ -36,11 +38,14 @@ fn overdue_jobs_are_counted_in_each_unit_of_time() {
     }
     let cluster = Cluster::of(1, 0).boot();
     let node = cluster.primary(0);
+
     let now: i64 = cluster.cli(node, &["TIME"]).lines().next().unwrap().parse().unwrap();
+    // Each key, and what its scores count in one second.
     let units = [("s", 1), ("ms", 1000), ("us", 1_000_000), ("bullmq", 4_096_000), ("ns", 1_000_000_000)];
     for (key, unit) in units {
         for offset in [-86_400, -3600, -1, 3600, 86_400 * 3650] {
-            cluster.cli(node, &["ZADD", key, &((now + offset) * unit).to_string(), &offset.to_string()]);
+            let score = (now + offset) * unit;
+            cluster.cli(node, &["ZADD", key, &score.to_string(), &offset.to_string()]);
         }
     }
     cluster.cli(node, &["RPUSH", "list", "a"]);
@@ -50,7 +55,8 @@ fn overdue_jobs_are_counted_in_each_unit_of_time() {
     let samples = exporter.until("all jobs are counted", |samples| samples.all(OVERDUE, &[]).count() == 6);
 
     for (key, _) in units {
-        assert_eq!([LENGTH, OVERDUE].map(|name| samples.value(name, &[("key", key)])), [5.0, 3.0], "{key}");
+        assert_eq!(samples.value(LENGTH, &[("key", key)]), 5.0, "{key}");
+        assert_eq!(samples.value(OVERDUE, &[("key", key)]), 3.0, "{key}");
         assert!(samples.value(LONG_OVERDUE, &[("key", key)]) >= 2.0, "{key}");
     }
     assert_eq!(samples.value(OVERDUE, &[("key", "missing")]), 0.0);
@@ -68,14 +74,13 @@ fn only_a_schedule_needs_a_further_permission() {
     let cluster = Cluster::of(1, 0).boot();
     cluster.cli(cluster.primary(0), &["ZADD", "delayed", "1", "job"]);
     create_user(&cluster, true);
+
     let as_key = write_config(&seed(&cluster), &["delayed"]);
     let as_schedule = write_schedules(&seed(&cluster), &["delayed"]);
     let grant = |config: &str| {
         let (_, page) = run_with_config(config, &["access"]);
-        let mut commands = page.lines().rev().filter(|line| line.ends_with("~delayed"));
-        assert!(
-            commands.any(|line| cluster.cli(cluster.primary(0), &Vec::from_iter(line.split(' '))) == "OK")
-        );
+        let lines = page.lines().rev().filter(|line| line.ends_with("~delayed"));
+        run_first_accepted(&cluster, lines);
     };
 
     grant(&as_key);
@@ -110,6 +115,7 @@ fn trimmed_and_unknown_lags_get_notes_and_no_lag_exceeds_the_length() {
 
     assert_eq!(samples.value("rediscluster_stream_group_lag_entries", &[("key", "trimmed")]), 5.0);
     assert_eq!(find_keys(&notes, "stream_lag_unknown"), "\"late\" (group \"idle\": at most 31 unread)");
+
     let losses = ["stream_entries_removed_unread", "stream_groups_at_oldest_entry"]
         .map(|code| find_keys(&notes, code));
     match samples.find("rediscluster_stream_group_removed_unread_entries_total", &[("key", "trimmed")]) {
@@ -135,9 +141,11 @@ fn command_of_the_note_creates_a_gone_group_again() {
 
     cluster.cli(node, &["DEL", key]);
     exporter.until("the stream has gone", |samples| samples.find(LENGTH, &[]) == Some(0.0));
+
     let notes = fetch_notes(&exporter);
     let note = notes.iter().find(|note| note["note"] == "stream_groups_gone").unwrap();
-    run("sh", &["-c", &note["commands"][0].as_str().unwrap().replacen("redis-cli", &cli_program(), 1)]);
+    let command = note["commands"][0].as_str().unwrap().replacen("redis-cli", &cli_program(), 1);
+    run("sh", &["-c", &command]);
 
     exporter.until("the group is back", |samples| samples.find(PENDING, &[("group", "workers")]).is_some());
     assert_eq!(find_keys(&fetch_notes(&exporter), "stream_groups_gone"), "");

@@ -53,7 +53,7 @@ fn series_goes_on_through_failovers() {
     await_orders(&exporter, false);
     await_orders(&exporter, true);
 
-    // It returns without keys, and still claims its slots.
+    // The killed node returns without keys, and still claims its slots.
     cluster.start(replica);
     let samples = exporter.until("the old primary is a replica", |samples| {
         assert_ne!(find_length(samples, "orders"), Some(0.0));
@@ -152,6 +152,7 @@ fn key_on_a_dead_target_is_not_read_from_another_node_that_imports_its_slot() {
     move_orders_into_open_slot(&cluster);
 
     cluster.kill(cluster.primary(1));
+
     await_orders(&exporter, false);
     let samples = exporter.fresh();
     assert_eq!(["orders", "celery"].map(|key| find_length(&samples, key)), [None, Some(0.0)]);
@@ -172,6 +173,7 @@ fn keys_of_a_dead_shard_have_no_series_and_the_others_keep_theirs() {
     let exporter = start_exporter(&cluster, &["orders", "celery", "jobs"]);
 
     cluster.kill(cluster.primary(0));
+
     await_orders(&exporter, false);
     let samples = exporter.until("the peers flag the primary", |samples| {
         let uncovered = samples.find("rediscluster_slots_uncovered", &[("reason", "owner_failed")]);
@@ -196,6 +198,7 @@ fn reload_adds_and_removes_keys_and_no_counter_jumps() {
     let count_lookups = |samples: &Samples| {
         ["hits", "misses"].map(|kind| samples.sum(&format!("rediscluster_node_keyspace_{kind}_total"), &[]))
     };
+
     let exporter = Exporter::with_file(&write_config(seed, &[]));
     let before = count_lookups(&exporter.fresh());
     assert!(before[0] > 0.0);
@@ -203,8 +206,10 @@ fn reload_adds_and_removes_keys_and_no_counter_jumps() {
     for keys in [&["orders", "jobs"][..], &["orders"], &[]] {
         exporter.reload(&write_config(seed, keys));
         exporter.until("the keys have changed", |samples| samples.all(LENGTH, &[]).count() == keys.len());
+
         let samples = exporter.fresh();
-        assert_eq!(find_length(&samples, "orders"), keys.first().map(|_| 30.0));
+        let length = if keys.is_empty() { None } else { Some(30.0) };
+        assert_eq!(find_length(&samples, "orders"), length);
         assert_eq!(count_lookups(&samples), before, "{keys:?}");
     }
 }
