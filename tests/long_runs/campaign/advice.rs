@@ -72,34 +72,53 @@ fn is_changing(line: &str) -> bool {
         return CHANGING.iter().any(|words| line.contains(words));
     }
     let Some(anchor) = find_called_procedure(line) else { return false };
+
     let has_anchor = |section: &&str| section.to_lowercase().replace(' ', "-").lines().next() == Some(anchor);
-    PROCEDURES_PAGE.split("\n## ").find(has_anchor).expect("a procedure").lines().any(is_changing)
+    let procedure = PROCEDURES_PAGE.split("\n## ").find(has_anchor).expect("a procedure");
+    procedure.lines().any(is_changing)
 }
 
 /// The anchor of the procedure with whose link a step begins.
 fn find_called_procedure(line: &str) -> Option<&str> {
     let (number, link) = line.split_once(". [")?;
-    let (page, anchor) = link.split_once("](")?.1.split_once(')')?.0.split_once('#')?;
-    (number.parse::<u8>().is_ok() && ["", "procedures.md"].contains(&page)).then_some(anchor)
+    let (_, after_text) = link.split_once("](")?;
+    let (target, _) = after_text.split_once(')')?;
+    let (page, anchor) = target.split_once('#')?;
+
+    let is_step = number.parse::<u8>().is_ok();
+    let is_procedure = ["", "procedures.md"].contains(&page);
+    (is_step && is_procedure).then_some(anchor)
 }
 
 #[test]
 fn every_situation_with_a_changing_command_has_a_scenario() {
     let played: BTreeSet<&str> = all_scenarios().map(|scenario| scenario.0).collect();
+
+    let mut changing_lines = 0;
     let mut missing = BTreeSet::new();
     for check in CHECKS {
-        let (mut name, mut is_closing) = (check.code.to_owned(), false);
+        let mut name = check.code.to_owned();
+        let mut is_closing = false;
         for line in check.step_templates().lines() {
             if let Some(situation) = line.strip_prefix("### ") {
-                (name, is_closing) = (format!("{} {situation}", check.code), false);
+                name = format!("{} {situation}", check.code);
+                is_closing = false;
             }
+
             // The scenarios of the situations play the steps that end all their lists.
             is_closing |= line.starts_with(AT_THE_END);
-            if !is_closing && is_changing(line) && !played.contains(&*name) {
+            if is_closing || !is_changing(line) {
+                continue;
+            }
+
+            changing_lines += 1;
+            if !played.contains(&*name) {
                 missing.insert(name.clone());
             }
         }
     }
+
+    assert!(changing_lines > 0, "no step has a changing command");
     assert!(missing.is_empty(), "{missing:#?}");
 }
 
@@ -108,6 +127,7 @@ fn steps_of_findings_make_the_cluster_well_again() {
     if !available(&server()) {
         return;
     }
+
     let default = if is_full_run() { "" } else { SHORT_FORM };
     let only = std::env::var("CAMPAIGN_ONLY").unwrap_or_else(|_| default.to_owned());
     for word in only.split(',') {
@@ -117,9 +137,10 @@ fn steps_of_findings_make_the_cluster_well_again() {
         );
     }
 
-    let waiting =
-        Mutex::new(all_scenarios().filter(|scenario| only.split(',').any(|word| scenario.0.contains(word))));
+    let is_selected = |scenario: &&Scenario| only.split(',').any(|word| scenario.0.contains(word));
+    let waiting = Mutex::new(all_scenarios().filter(is_selected));
     let failed = Mutex::new(Vec::new());
+
     print!("{HEAD}");
     std::thread::scope(|scope| {
         for _ in 0..MAX_SCENARIOS {

@@ -41,10 +41,8 @@ pub(crate) fn scenario(table: &Results) {
     everywhere("maxmemory", &limit);
     act.wait_until_visible(|| is_set(first, "maxmemory", &limit));
     let finding = act.expect_finding("memory_exhaustion", Subject::Node(first));
-    assert_eq!(
-        (evidence(&finding, "policy"), evidence(&finding, "maxmemory")),
-        ("noeviction".into(), format_mb(&limit))
-    );
+    assert_eq!(evidence(&finding, "policy"), "noeviction");
+    assert_eq!(evidence(&finding, "maxmemory"), format_mb(&limit));
     act.allow("config_drift", "the settings change on one node after the other");
 
     act.mark_repaired();
@@ -88,7 +86,7 @@ pub(crate) fn scenario(table: &Results) {
     act.mark_repaired();
     drop(clients);
     set(&cluster, second, "maxclients", "10000");
-    act.expect_clear(|| connected().is_none_or(|count| count < 20));
+    act.expect_clear(|| connected().is_some_and(|count| count < 20));
 
     let mut act = stage.measure("a setting differs on one node");
     set(&cluster, second, "stop-writes-on-bgsave-error", "no");

@@ -10,7 +10,7 @@ use crate::common::real_servers::{Cluster, field};
 /// Number of keys that are written before the fault.
 pub(super) const KEYS: usize = 61;
 
-/// Those of them that are not in the first of three shards.
+/// Number of those keys that are not in the first of three shards.
 pub(super) const KEYS_OF_OTHER_SHARDS: usize = 37;
 
 /// A key of slot 0 that becomes a command if a step does not quote it.
@@ -38,8 +38,14 @@ pub(super) fn write_keys(cluster: &Cluster) {
     let mut written = 0;
     for node in cluster.nodes() {
         let mut connection = connect(cluster, node).expect("a connection");
-        written += keys().filter(|key| cmd("SET").arg(key).arg(VALUE).exec(&mut connection).is_ok()).count();
+        for key in keys() {
+            let result = cmd("SET").arg(&key).arg(VALUE).exec(&mut connection);
+            if result.is_ok() {
+                written += 1;
+            }
+        }
     }
+
     assert_eq!(written, KEYS);
 }
 
@@ -47,11 +53,11 @@ pub(super) fn write_keys(cluster: &Cluster) {
 pub(super) struct ClientView {
     /// Numbers of the keys that some primary returns.
     pub(super) readable: BTreeSet<usize>,
-    /// Those that it also writes.
+    /// Numbers of the readable keys that their primary also writes.
     pub(super) writable: BTreeSet<usize>,
     /// Replicas that are connected to a primary.
     pub(super) replicas: usize,
-    /// Those that acknowledge these writes.
+    /// Connected replicas that acknowledge these writes.
     pub(super) replicas_in_sync: usize,
 }
 
@@ -60,7 +66,8 @@ impl ClientView {
         let mut view = Self::default();
         for node in cluster.nodes() {
             // A node that does not reply adds nothing.
-            drop(connect(cluster, node).and_then(|connection| view.add_node(connection)));
+            let Ok(connection) = connect(cluster, node) else { continue };
+            drop(view.add_node(connection));
         }
         view
     }
@@ -70,19 +77,24 @@ impl ClientView {
         if !info.contains("role:master") {
             return Ok(());
         }
+
         let replicas: usize = field(&info, "connected_slaves").expect("a field").parse().expect("a number");
         self.replicas += replicas;
+
         let mut own = Vec::new();
         for (number, key) in keys().enumerate() {
-            if cmd("GET").arg(&key).query::<String>(&mut node).is_ok_and(|value| value == VALUE) {
+            let stored = cmd("GET").arg(&key).query::<String>(&mut node);
+            if stored.is_ok_and(|value| value == VALUE) {
                 self.readable.insert(number);
                 own.push((number, key));
             }
         }
+
         for (number, key) in own {
             cmd("SET").arg(key).arg(VALUE).exec(&mut node)?;
             self.writable.insert(number);
         }
+
         self.replicas_in_sync += cmd("WAIT").arg(replicas).arg(1000).query::<usize>(&mut node)?;
         Ok(())
     }

@@ -19,7 +19,7 @@ pub(super) fn in_memory() -> Shape {
     Cluster::of(3, 1).node_timeout_ms(3000)
 }
 
-/// The same, but no node is flagged during a scenario.
+/// Like [`in_memory`], but no node is flagged during a scenario.
 pub(super) fn without_failover() -> Shape {
     Cluster::of(3, 1).node_timeout_ms(60_000)
 }
@@ -85,6 +85,7 @@ impl Stage {
         if !self.cluster.nodes().iter().any(|own| own == node) {
             self.fail(&format!("{node} is a node of the cluster"));
         }
+
         match (action, self.is_running(node)) {
             ("start" | "resume_or_start", false) => self.cluster.start(node),
             ("resume" | "resume_or_start", true) => self.cluster.resume(node),
@@ -136,9 +137,8 @@ impl Stage {
         self.change(node, "CONFIG SET lua-time-limit 200");
         let mut client = connect(&self.cluster, node).expect("a connection");
         let script = format!("{first_statement} while true do end");
-        assert!(
-            redis::cmd("EVAL").arg(script).arg(1).arg("{06S}").exec(&mut client).unwrap_err().is_timeout()
-        );
+        let error = redis::cmd("EVAL").arg(script).arg(1).arg("{06S}").exec(&mut client).unwrap_err();
+        assert!(error.is_timeout());
     }
 
     /// Starts a server outside the cluster with a copy of the RDB file of a node: `BACKUP` in the steps.
@@ -161,12 +161,10 @@ impl Stage {
         self.cluster.meet(&added);
         self.await_reply(&added, &format!("CLUSTER REPLICATE {}", self.id(&self.primary)), "OK");
         self.await_reply(&added, "INFO replication", "master_link_status:up");
+
+        let known_nodes = format!("cluster_known_nodes:{}", self.cluster.nodes().len());
         for node in self.cluster.nodes() {
-            self.await_reply(
-                node,
-                "CLUSTER INFO",
-                &format!("cluster_known_nodes:{}", self.cluster.nodes().len()),
-            );
+            self.await_reply(node, "CLUSTER INFO", &known_nodes);
         }
         added
     }
@@ -174,10 +172,13 @@ impl Stage {
     /// Adds a node that follows the first replica. Newer servers repair that themselves.
     pub(super) fn add_indirect_replica(&mut self) -> String {
         let added = self.add_replica();
-        let (from, to) = (self.id(&self.primary), self.id(&self.replica));
+        let from = self.id(&self.primary);
+        let to = self.id(&self.replica);
+
         self.cluster.kill(&added);
         self.edit_node_table(&added, "myself", |line| line.replace(&from, &to));
         self.cluster.start(&added);
+
         self.await_reply(&added, "INFO replication", "master_link_status:up");
         std::thread::sleep(Duration::from_secs(4));
         assert_eq!(self.cluster.myself(&added)[3], to, "the server has repaired the chain");
@@ -188,9 +189,18 @@ impl Stage {
     pub(super) fn edit_node_table(&self, node: &str, text: &str, edit: impl Fn(&str) -> String) {
         let path = self.cluster.file(node, "nodes.conf");
         let table = std::fs::read_to_string(&path).expect("nodes.conf");
-        let lines =
-            table.lines().map(|line| if line.contains(text) { edit(line) } else { line.to_owned() } + "\n");
-        std::fs::write(path, lines.collect::<String>()).expect("nodes.conf");
+
+        let mut edited = String::new();
+        for line in table.lines() {
+            if line.contains(text) {
+                edited += &edit(line);
+            } else {
+                edited += line;
+            }
+            edited.push('\n');
+        }
+
+        std::fs::write(path, edited).expect("nodes.conf");
     }
 
     /// Removes a node from the tables of all others.
@@ -214,10 +224,12 @@ impl Stage {
         compiler.arg(format!("-DCLOCK_FILE={:?}", dir.path().join("shift")));
         compiler.arg(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/long_runs/campaign/advice/clock.c"));
         assert!(compiler.status().expect("cc").success());
+
         let program = dir.path().join("server");
         let script = format!("#!/bin/sh\nLD_PRELOAD={library:?} exec {} \"$@\"\n", server());
         std::fs::write(&program, script).expect("a script");
         std::fs::set_permissions(&program, Permissions::from_mode(0o700)).expect("permissions");
+
         self.cluster.kill(&self.primary);
         self.cluster.start_program(&self.primary, program.to_str().expect("UTF-8"));
         Clock(dir)

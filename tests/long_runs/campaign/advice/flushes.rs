@@ -14,6 +14,7 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         let mut stage = Stage::new(name, without_failover());
         stage.break_link();
         flush(&mut stage, "FLUSHALL");
+
         stage.decide_to_restore();
         stage.follow_all();
         stage.cluster.cli(&stage.replica, &["CONFIG", "SET", "masterauth", ""]);
@@ -25,12 +26,14 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         stage.change(&stage.replica, "SAVE");
         stage.cluster.kill(&stage.replica);
         flush(&mut stage, "FLUSHALL");
+
         stage.check_without_history = Some("node_failed");
         stage.follow_up_to("copy_data_directory");
         let _backup = stage.start_backup(&stage.node(3));
         // Without the history, the steps start the replica. It gets the flush by a partial sync, so only its copy has the keys.
         stage.decide_to_restore();
         stage.follow_all();
+
         stage.control_process("start", &stage.replica);
         stage.finish()
     }),
@@ -38,10 +41,12 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         let mut stage = Stage::new(name, without_failover().conf("save 3600 1"));
         stage.change(&stage.primary, "SAVE");
         flush(&mut stage, "FLUSHDB");
+
         stage.follow_up_to("copy_rdb_file");
         let _backup = stage.start_backup(&stage.node(0));
         stage.decide_to_restore();
         stage.follow_all();
+
         assert_eq!(stage.setting(&stage.primary, "save"), "3600 1");
         stage.finish()
     }),
@@ -50,6 +55,7 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         stage.change(&stage.primary, "SAVE");
         let _backup = stage.start_backup(&stage.node(0));
         flush(&mut stage, "FLUSHALL");
+
         stage.decide_to_restore();
         stage.finish()
     }),
@@ -67,13 +73,18 @@ fn cut_aof(name: &'static str) -> Outcome {
     flush(&mut stage, "FLUSHALL");
     stage.change(&stage.primary, "SET {06S} 1");
     stage.change(&stage.primary, "flushdb async");
+
     stage.follow_up_to("copy_data_directory");
+
     let copy = TempDir::new().expect("a directory");
-    let (from, to) = (stage.cluster.file(&stage.primary, ""), copy.path().display());
+    let from = stage.cluster.file(&stage.primary, "");
+    let to = copy.path().display();
     stage.run(&format!("cp -r {from}/appendonly* {to}"));
     let has_parts = Path::new(&from).join("appendonlydir").exists();
-    stage.fill_in("FILE", &format!("{to}/{}", if has_parts { "appendonlydir" } else { "appendonly.aof" }));
+    let file = if has_parts { "appendonlydir" } else { "appendonly.aof" };
+    stage.fill_in("FILE", &format!("{to}/{file}"));
     stage.follow_until("Cut");
+
     let backup = Standalone::with_files(copy.path());
     stage.fill_in_servers("BACKUP", std::slice::from_ref(&backup.address));
     stage.decide_to_restore();

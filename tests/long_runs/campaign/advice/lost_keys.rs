@@ -14,6 +14,7 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         add_keys(&stage);
         stage.break_link();
         stage.restart(&stage.primary);
+
         restore_from_unlinked_replica(stage)
     }),
     Scenario("data_lost silent_replica_may_have_the_keys", |name| {
@@ -35,10 +36,12 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         let text = std::fs::read_to_string(&conf).expect("conf") + "appendonly yes\n";
         std::fs::write(&conf, text).expect("conf");
         stage.restart(&stage.primary);
+
         stage.follow_up_to("copy_data_directory");
         let _backup = stage.start_backup(&stage.node(0));
         stage.decide_to_restore();
         stage.continue_with("config_drift");
+
         assert_eq!(stage.setting(&stage.primary, "save"), "3600 1");
         stage.finish()
     }),
@@ -49,6 +52,7 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         stage.change(&stage.primary, "FLUSHALL");
         stage.exporter.fresh();
         stage.cluster.cli(&stage.primary, &["CONFIG", "SET", "save", ""]);
+
         stage.keys = KEYS_OF_OTHER_SHARDS;
         stage.follow_all();
         assert_eq!(stage.setting(&stage.primary, "save"), "3600 1");
@@ -64,10 +68,11 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         stage.exporter.fresh();
         stage.change(&heir, "CLUSTER DELSLOTSRANGE 0 5460");
         stage.change(&heir, "CLUSTER ADDSLOTSRANGE 0 5460");
+
         stage.check_without_history = Some("node_failed");
         let _backup = stage.start_backup(&stage.node(0));
         stage.decide_to_restore();
-        // It is the first replica of a cluster without any.
+        // The former owner becomes the first replica of a cluster without any.
         stage.remaining_checks = &["replicas_missing"];
         stage.finish()
     }),
@@ -78,6 +83,7 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         await_key_counts(&stage);
         let heir = stage.node(2);
         stage.change(&heir, &format!("CLUSTER SETSLOT 0 NODE {}", stage.id(&heir)));
+
         stage.follow_up_to("copy_data_directory");
         let _backup = stage.start_backup(&stage.node(0));
         stage.decide_to_restore();
@@ -94,11 +100,13 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         let mut stage = Stage::new(name, in_memory());
         let bus = split_first_shard(&stage);
         stage.change(&stage.primary, "SET {06S}late 1");
+
         stage.follow_up_to("reconnect");
         stage.change(&stage.primary, "SET {06S}after-the-save 2");
         bus.reconnect();
         stage.follow_up_to_decision();
         await_demotion(&stage);
+
         assert_eq!(stage.send(&stage.replica, "EXISTS {06S}late"), "0");
         stage.decide_to_restore();
         assert_eq!(stage.send(&stage.replica, "MGET {06S}late {06S}after-the-save"), "1\n2");
@@ -110,6 +118,7 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         stage.remaining_checks = &["keys_flushed"];
         stage.keys = KEYS_OF_OTHER_SHARDS;
         let bus = split_first_shard(&stage);
+
         stage.follow_up_to("reconnect");
         bus.reconnect();
         stage.follow_all();
@@ -160,11 +169,14 @@ fn restore_from_stopped_replica(mut stage: Stage) -> Outcome {
     stage.follow_up_to("start");
     stage.follow_until("Start");
     stage.await_reply(&stage.primary, "INFO replication", "wait_bgsave");
+
     stage.exporter.fresh();
     stage.exporter.fresh();
     stage.change(&stage.primary, "SET {06S}since-the-loss 1");
+
     stage.decide_to_restore();
     stage.follow_all();
+
     assert_eq!(stage.send(&stage.primary, "GET {06S}since-the-loss"), "1");
     stage.finish()
 }
@@ -180,12 +192,18 @@ fn add_keys(stage: &Stage) {
 fn await_key_counts(stage: &Stage) {
     let mut last = Vec::new();
     stage.wait_for("the keys are counted", || {
-        (0..4).for_each(|_| drop(stage.exporter.fresh()));
+        for _ in 0..4 {
+            stage.exporter.fresh();
+        }
+
         let mut calls = Vec::new();
         for node in stage.cluster.nodes() {
             let stats = stage.send(node, "INFO commandstats");
             calls.extend(stats.lines().find(|line| line.contains("countkeysinslot")).map(str::to_owned));
         }
-        std::mem::replace(&mut last, calls) == last
+
+        let is_unchanged = calls == last;
+        last = calls;
+        is_unchanged
     });
 }

@@ -12,6 +12,7 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         stage.disable_election();
         stage.break_link();
         stage.cluster.lose_volume(&stage.primary);
+
         stage.continue_with("replicas_missing server_in_no_cluster");
         stage.finish()
     }),
@@ -23,6 +24,7 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         stage.keys = KEYS_OF_OTHER_SHARDS;
         stage.exporter.fresh();
         stage.cluster.lose_volume(&stage.primary);
+
         stage.continue_with("replicas_missing server_in_no_cluster");
         stage.finish()
     }),
@@ -32,7 +34,9 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         stage.cluster.kill(&stage.primary);
         std::fs::remove_file(stage.cluster.file(&stage.primary, "nodes.conf")).expect("nodes.conf");
         stage.cluster.start(&stage.primary);
+
         stage.follow_all();
+
         // The server with the new id has keys, which only a person may delete.
         stage.cluster.lose_volume(&stage.primary);
         stage.continue_with("replicas_missing server_in_no_cluster");
@@ -44,14 +48,17 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         stage.await_reply(&stage.replica, "ROLE", "master");
         std::fs::remove_file(stage.cluster.file(&stage.primary, "nodes.conf")).expect("nodes.conf");
         stage.cluster.start(&stage.primary);
+
         stage.follow_all();
         stage.assert_printed(&format!("Saved {} keys", stage.send(&stage.primary, "DBSIZE")));
+
         stage.cluster.lose_volume(&stage.primary);
         stage.continue_with("replicas_missing server_in_no_cluster");
         stage.finish()
     }),
     Scenario("slots_uncovered owner_has_a_new_id", |name| {
         let stage = Stage::new(name, Cluster::of(3, 0).node_timeout_ms(3000).conf("appendonly yes"));
+
         stage.cluster.kill(&stage.primary);
         std::fs::remove_file(stage.cluster.file(&stage.primary, "nodes.conf")).expect("nodes.conf");
         stage.cluster.start(&stage.primary);
@@ -71,10 +78,13 @@ pub(super) static SCENARIOS: &[Scenario] = &[
     Scenario("slots_uncovered owner_is_gone_with_the_keys", |name| {
         let mut stage = Stage::new(name, in_memory());
         stage.disable_election();
+
         stage.cluster.lose_volume(&stage.primary);
         stage.await_reply(&stage.replica, "DBSIZE", "0");
+
         give_up_shard(&mut stage);
         assert!(stage.send(&stage.replica, "ROLE").starts_with("master"), "the replica has not taken over");
+
         stage.continue_with("replicas_missing server_in_no_cluster");
         stage.finish()
     }),
@@ -82,6 +92,7 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         // Three primaries remain.
         let mut stage = Stage::new(name, Cluster::of(4, 0).node_timeout_ms(3000));
         stage.cluster.lose_volume(&stage.primary);
+
         give_up_shard(&mut stage);
         stage.finish()
     }),
@@ -99,13 +110,14 @@ fn give_up_shard(stage: &mut Stage) {
     let before = ClientView::read(&stage.cluster).readable;
     stage.takes_last_resort = true;
     stage.follow_all();
+
     for node in &stage.cluster.nodes()[1..] {
         stage.await_reply(node, "CLUSTER INFO", "cluster_state:ok");
     }
+
     let after = ClientView::read(&stage.cluster).readable;
-    assert!(
-        before.is_subset(&after) && after.len() >= KEYS_OF_OTHER_SHARDS,
-        "keys of other shards were lost"
-    );
+    assert!(before.is_subset(&after), "keys of other shards were lost");
+    assert!(after.len() >= KEYS_OF_OTHER_SHARDS, "keys of other shards were lost");
+
     write_keys(&stage.cluster);
 }

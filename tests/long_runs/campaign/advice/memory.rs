@@ -27,6 +27,7 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         let peer = stop_reading(&mut stage, 5);
         send_large_values(&stage, &["PUBLISH", "news"], || stage.is_firing());
         let _publisher = stage.keep_sending("PUBLISH news x");
+
         stage.follow_until("Limit");
         stage.wait_for("the finding disappears", || !stage.is_firing());
         stage.cluster.resume(&peer);
@@ -40,6 +41,7 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         stage.fill_in("CLIENT_ID", list.split(['=', ' ']).nth(1).expect("an id"));
         let replica = stop_reading(&mut stage, 3);
         send_large_values(&stage, &["SET", "{06S}value"], || stage.is_firing());
+
         stage.follow_until("Close");
         stage.wait_for("the finding disappears", || !stage.is_firing());
         stage.cluster.resume(&replica);
@@ -54,6 +56,7 @@ pub(super) static SCENARIOS: &[Scenario] = &[
             assert_eq!(stage.cluster.cli(&stage.primary, &["EVAL", script, "1", key]), "");
         }
         stage.send(&stage.primary, &format!("RPUSH {{06S}}largest {}", "x".repeat(100_000)));
+
         stage.follow_all();
         stage.assert_printed("{06S}largest");
         stage.finish()
@@ -63,13 +66,18 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         let mut stage = Stage::new(name, Cluster::of(3, 0));
         let mut client = connect(&stage.cluster, &stage.primary).expect("a connection");
         let mut reads = redis::pipe();
-        (0..500).for_each(|_| _ = reads.cmd("GET").arg("{06S}hot"));
+        for _ in 0..500 {
+            reads.cmd("GET").arg("{06S}hot");
+        }
         stage.change(&stage.primary, "SET {06S}hot x");
         let _client = repeat(20, move || drop(reads.exec(&mut client)));
+
         stage.follow_all();
         stage.wait_for("the busy slot is named", || stage.has_summary("Its busiest slots: 0"));
+
         stage.continue_with(name);
         stage.follow_all();
+
         stage.assert_printed("{06S}hot");
         stage.assert_printed("No slot moves.");
         stage.remaining_checks = &["load_imbalanced"];
@@ -88,6 +96,7 @@ pub(super) static SCENARIOS: &[Scenario] = &[
     Scenario("memory_exhaustion settings", |name| {
         let stage =
             Stage::new(name, without_failover().conf("maxmemory 30mb").conf("repl-backlog-size 26mb"));
+
         write_bytes(&stage.primary, 24_000_000, 10);
         stage.finish()
     }),
@@ -107,19 +116,24 @@ pub(super) static SCENARIOS: &[Scenario] = &[
             }
             sleep(Duration::from_secs(6));
         };
+
         burst(&stage);
         stage.follow_all();
+
         let count_evicted =
             |stage: &Stage| stage.cluster.number(&stage.primary, &["INFO", "stats"], "evicted_keys");
         let before = count_evicted(&stage);
         burst(&stage);
         assert!(count_evicted(&stage) - before < 200.0);
+
         finish_refilled(stage)
     }),
     Scenario("eviction_pressure maxmemory_fell", |name| {
         let (mut stage, _reader) = start_slow_cache(name);
         stage.change(&stage.primary, "CONFIG SET maxmemory 10mb");
+
         stage.follow_all();
+
         assert_eq!(stage.setting(&stage.primary, "maxmemory"), (30 << 20).to_string());
         finish_refilled(stage)
     }),
@@ -131,6 +145,7 @@ pub(super) static SCENARIOS: &[Scenario] = &[
     Scenario("big_keys", |name| {
         play_on(&[REDIS_8_6])?;
         let mut stage = Stage::new(name, Cluster::of(3, 0));
+
         stage.send(&stage.primary, "SETRANGE {06S}big 20000000 x");
         stage.fill_in("KEY", "{06S}big");
         stage.finish()
@@ -141,11 +156,8 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         stage.finish()
     }),
     Scenario("fragmentation_elevated free_pages", |name| {
-        let stage = Stage::with_config(
-            name,
-            fragmenting(),
-            "limits: {fragmentation_bytes: 40MB, fragmentation_ratio: 1000}",
-        );
+        let limits = "limits: {fragmentation_bytes: 40MB, fragmentation_ratio: 1000}";
+        let stage = Stage::with_config(name, fragmenting(), limits);
         write_and_delete(&stage, 30_000, 10_000, usize::MAX);
         stage.finish()
     }),
@@ -154,18 +166,23 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         let mut stage = Stage::with_config(name, without_failover(), "limits: {fragmentation_bytes: 40MB}");
         stage.change(&stage.replica, "CONFIG SET activedefrag yes");
         stage.change(&stage.replica, "CONFIG SET active-defrag-ignore-bytes 1mb");
+
         // The commands of an open transaction lie between those of one that is discarded, and are never moved.
-        let mut clients = [(); 2].map(|()| TcpStream::connect(&stage.replica).expect("a connection"));
-        clients.iter_mut().for_each(|client| client.write_all(b"MULTI\r\n").expect("sent"));
+        let mut kept = TcpStream::connect(&stage.replica).expect("a connection");
+        let mut discarded = TcpStream::connect(&stage.replica).expect("a connection");
+        for client in [&mut kept, &mut discarded] {
+            client.write_all(b"MULTI\r\n").expect("sent");
+        }
         for _ in 0..6000 {
-            for (client, count) in clients.iter_mut().zip([1, 15]) {
+            for (client, count) in [(&mut kept, 1), (&mut discarded, 15)] {
                 let commands = format!("*2\r\n$4\r\nECHO\r\n$1200\r\n{}\r\n", "x".repeat(1200));
                 client.write_all(commands.repeat(count).as_bytes()).expect("sent");
                 client.read_exact(&mut vec![0; "+QUEUED\r\n".len() * count]).expect("replies");
             }
         }
-        clients[1].write_all(b"DISCARD\r\n").expect("sent");
+        discarded.write_all(b"DISCARD\r\n").expect("sent");
         sleep(Duration::from_secs(45));
+
         stage.follow_up_to("restart");
         assert!(stage.has_summary("runs without effect"));
         stage.restart(&stage.replica);
@@ -181,6 +198,7 @@ pub(super) static SCENARIOS: &[Scenario] = &[
             stage.change(&stage.primary, &format!("CONFIG SET {setting}"));
         }
         sleep(Duration::from_secs(45));
+
         stage.follow_until("Give");
         stage.wait_for("the finding disappears", || !stage.has_summary("through fragmentation"));
         stage.change(&stage.primary, "CONFIG SET activedefrag no");
@@ -189,15 +207,10 @@ pub(super) static SCENARIOS: &[Scenario] = &[
     Scenario("fragmentation_high gaps_between_objects", |name| {
         play_on(&[REDIS_7_2])?;
         let mut stage = Stage::with_config(name, fragmenting(), "limits: {fragmentation_bytes: 40MB}");
-        stage.cluster.all(&[
-            "CONFIG",
-            "SET",
-            "active-defrag-ignore-bytes",
-            "1mb",
-            "jemalloc-bg-thread",
-            "yes",
-        ]);
+        let settings = ["active-defrag-ignore-bytes", "1mb", "jemalloc-bg-thread", "yes"];
+        stage.cluster.all(&[&["CONFIG", "SET"], &settings[..]].concat());
         write_and_delete(&stage, 200_000, 400, 8);
+
         stage.follow_until("Turn on");
         stage.wait_for("the finding disappears", || !stage.is_firing());
         stage.finish()
@@ -207,6 +220,7 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         // Like swapped memory, the buffer for a value that has not arrived is used and not resident.
         let mut client = send_part_of_a_value(&mut stage, 300_000_000, 1);
         let _client = repeat(200, move || drop(client.write_all(b"x")));
+
         stage.follow_up_to("restart");
         stage.restart(&stage.primary);
         stage.finish()
@@ -227,6 +241,7 @@ fn send_part_of_a_value(stage: &mut Stage, size: usize, sent: usize) -> TcpStrea
     client.write_all(b"CLIENT ID\r\n").expect("sent");
     let id = BufReader::new(&client).lines().next().expect("a reply").expect("a line");
     stage.fill_in("CLIENT_ID", &id[1..]);
+
     write!(client, "*2\r\n$4\r\nECHO\r\n${size}\r\n{}", "x".repeat(sent)).expect("sent");
     client
 }
@@ -244,7 +259,9 @@ fn send_large_values(stage: &Stage, words: &[&str], is_enough: impl Fn() -> bool
     let mut client = connect(&stage.cluster, &stage.primary).expect("a connection");
     let value = "x".repeat(1_000_000);
     stage.wait_for("memory is full", || {
-        (0..3).for_each(|_| drop(redis::Cmd::new().arg(words).arg(&value).exec(&mut client)));
+        for _ in 0..3 {
+            drop(redis::Cmd::new().arg(words).arg(&value).exec(&mut client));
+        }
         is_enough()
     });
 }
@@ -258,11 +275,12 @@ fn load_scripts(stage: &Stage, count: usize) {
     }
 }
 
-/// Writes keys, and deletes all but every so many.
+/// Writes keys, and deletes all but one in every `kept`. With a `kept` of 8, the keys 8, 16, 24 and so on stay.
 fn write_and_delete(stage: &Stage, keys: usize, size: usize, kept: usize) {
     const BATCH: usize = 5_000;
     let write = format!("redis.call('SET', KEYS[1] .. i, string.rep('x', {size}))");
     let delete = format!("if i % {kept} > 0 then redis.call('DEL', KEYS[1] .. i) end");
+
     for statement in [write, delete] {
         for first in (1..=keys).step_by(BATCH) {
             let script = format!("for i = {first}, {} do {statement} end", keys.min(first + BATCH - 1));
@@ -275,16 +293,22 @@ fn write_and_delete(stage: &Stage, keys: usize, size: usize, kept: usize) {
 fn evict<T>(name: &'static str, fault: fn(&mut Stage) -> T) -> Outcome {
     let mut stage = Stage::new(name, limited().conf("maxmemory-policy volatile-random"));
     let mut client = connect(&stage.cluster, &stage.primary).expect("a connection");
+
     let script = "for i = 1, 2000 do local key = KEYS[1] .. i \
                   if redis.call('STRLEN', key) == 0 then redis.call('SETEX', key, 999, ARGV[1]) end end";
     let mut read_all =
         move || cmd("EVAL").arg(script).arg(1).arg("{06S}").arg("x".repeat(10_000)).exec(&mut client);
-    (0..100).for_each(|_| read_all().expect("enough memory"));
+
+    for _ in 0..100 {
+        read_all().expect("enough memory");
+    }
     let _client = repeat(300, move || drop(read_all()));
+
     // A hit rate is judged over two minutes, against the time before. That is longer than a stage waits.
     sleep(Duration::from_secs(45));
     let _cause = fault(&mut stage);
     sleep(Duration::from_secs(90));
+
     stage.follow_all();
     sleep(Duration::from_secs(90));
     stage.finish()
@@ -298,13 +322,14 @@ fn start_slow_cache(name: &'static str) -> (Stage, Sender<()>) {
                   if redis.call('STRLEN', key) == 0 then redis.call('SETEX', key, 999, ARGV[2]) end end";
     let fill = "for i = 1, 2000 do redis.call('SETEX', KEYS[1] .. i, 999, string.rep('x', 10000)) end";
     assert_eq!(stage.cluster.cli(&stage.primary, &["EVAL", fill, "1", "{06S}"]), "");
+
     let mut round = 0;
     let reader = repeat(200, move || {
         round = (round + 1) % 200;
-        drop(
-            cmd("EVAL").arg(script).arg(1).arg("{06S}").arg(round).arg("x".repeat(10_000)).exec(&mut client),
-        );
+        let value = "x".repeat(10_000);
+        drop(cmd("EVAL").arg(script).arg(1).arg("{06S}").arg(round).arg(value).exec(&mut client));
     });
+
     sleep(Duration::from_secs(20));
     (stage, reader)
 }

@@ -25,12 +25,14 @@ pub(super) static SCENARIOS: &[Scenario] = &[
     Scenario("migration_stalled slots_left_open", close_slot_with_doubled_key),
     Scenario("migration_stalled migrate_timed_out", |name| {
         let stage = open_slot(name, in_memory());
+
         stage.change(&stage.node(1), "CLIENT PAUSE 1500 WRITE");
         fail_to_migrate(&stage, &stage.node(1), "IOERR");
         finish_migration(stage)
     }),
     Scenario("migration_stalled migrate_cannot_connect", |name| {
         let stage = open_slot(name, in_memory());
+
         // The port of a listener that is closed again.
         let closed = TcpListener::bind("127.0.0.1:0").and_then(|it| it.local_addr()).expect("a port");
         fail_to_migrate(&stage, &closed.to_string(), "IOERR");
@@ -38,6 +40,7 @@ pub(super) static SCENARIOS: &[Scenario] = &[
     }),
     Scenario("migration_stalled target_is_full", |name| {
         let stage = open_slot(name, in_memory());
+
         stage.send(&stage.node(1), "SETRANGE {c}large 12000000 x");
         stage.change(&stage.node(1), "CONFIG SET maxmemory 10mb");
         fail_to_migrate(&stage, &stage.node(1), "OOM");
@@ -55,6 +58,7 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         stage.change(&stage.node(1), "CONFIG SET min-replicas-to-write 2");
         fail_to_migrate(&stage, &stage.node(1), "NOREPLICAS");
         stage.change(&stage.node(1), "CONFIG SET min-replicas-to-write 0");
+
         stage.follow_until("Let ");
         finish_migration(stage)
     }),
@@ -69,47 +73,43 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         stage.cluster.kill(&stage.replica);
         stage.edit_node_table(&stage.replica, "myself", |line| format!("{line} [0-<-{source}]"));
         stage.cluster.start(&stage.replica);
+
         stage.finish()
     }),
     Scenario("migration_stalled atomic_migration_stopped", |name| {
         play_on(&[VALKEY_9])?;
-        let mut stage = Stage::new(
-            name,
-            primaries()
-                .conf("user repl on >secret ~* &* +@all -select")
-                .conf("masteruser repl")
-                .conf("masterauth secret"),
-        );
+        let shape = primaries()
+            .conf("user repl on >secret ~* &* +@all -select")
+            .conf("masteruser repl")
+            .conf("masterauth secret");
+        let mut stage = Stage::new(name, shape);
         start_atomic_migration(&stage);
         stage.fill_in(" 'USER name' ", " repl ");
+
         stage.follow_all();
         stage.await_reply(&stage.primary, "GET {06S}", "MOVED");
         stage.finish()
     }),
     Scenario("migration_stalled atomic_migration_stopped", |name| {
         play_on(&[REDIS_8_6, VALKEY_9])?;
-        let mut stage = Stage::with_config(
-            name,
-            primaries().conf("rdb-key-save-delay 50000"),
-            "limits: {migration_silent_seconds: 3s}",
-        );
+        let shape = primaries().conf("rdb-key-save-delay 50000");
+        let mut stage = Stage::with_config(name, shape, "limits: {migration_silent_seconds: 3s}");
         write_bytes(&stage.primary, 1_000_000, 100);
         start_atomic_migration(&stage);
         stage.exporter.fresh();
         stage.restart(&stage.node(1));
+
         stage.follow_all();
         stage.await_reply(&stage.primary, "GET {06S}", "MOVED");
         stage.finish()
     }),
     Scenario("migration_unsafe", |name| {
         play_on(&[VALKEY_9, REDIS_8_6])?;
-        let stage = Stage::with_config(
-            name,
-            primaries().conf("maxmemory 100mb").conf("rdb-key-save-delay 100000"),
-            "limits: {migration_incoming_ratio: 0.000001}",
-        );
+        let shape = primaries().conf("maxmemory 100mb").conf("rdb-key-save-delay 100000");
+        let stage = Stage::with_config(name, shape, "limits: {migration_incoming_ratio: 0.000001}");
         write_bytes(&stage.primary, 10_000_000, 1000);
         start_atomic_migration(&stage);
+
         stage.finish()
     }),
     Scenario("orphaned_keys no_node_owns_the_slots", |name| {
@@ -141,6 +141,7 @@ fn open_slot(name: &'static str, shape: Shape) -> Stage {
         "limits: {migration_slow_seconds: 2s, migration_stalled_seconds: 4s, migration_idle_seconds: 4s}";
     let password = if name.ends_with("log_in") { ", password: secret" } else { "" };
     let stage = Stage::with_config(name, shape, &format!("{limits}{password}"));
+
     stage.change(&stage.primary, "SET {06S}moved value");
     stage.change(&stage.node(1), &format!("CLUSTER SETSLOT 0 IMPORTING {}", stage.id(&stage.primary)));
     stage.change(&stage.primary, &format!("CLUSTER SETSLOT 0 MIGRATING {}", stage.id(&stage.node(1))));
@@ -164,8 +165,10 @@ fn close_slot_with_doubled_key(name: &'static str) -> Outcome {
     let has_databases = super::super::version().starts_with("Valkey 9");
     let shape = if has_databases { in_memory().conf("cluster-databases 4") } else { in_memory() };
     let mut stage = Stage::new(name, shape);
-    let (owner, target) = (stage.node(0), stage.node(1));
+    let owner = stage.node(0);
+    let target = stage.node(1);
     let address = target.replace(':', " ");
+
     stage.change(&target, &format!("CLUSTER SETSLOT 0 IMPORTING {}", stage.id(&owner)));
     for key in ["doubled", "a", "b", "c"] {
         stage.change(&owner, &format!("SET {{06S}}{key} old"));
@@ -173,15 +176,20 @@ fn close_slot_with_doubled_key(name: &'static str) -> Outcome {
         stage.change(&owner, &format!("MIGRATE {address} {{06S}}{key} 0 5000{copy}"));
     }
     stage.change(&owner, "SET {06S}doubled new");
+
     let odd_key = "{06S} \"it's\"\n$(x) \\ ü";
     stage.cluster.cli(&owner, &["SET", odd_key, "odd"]);
     if has_databases {
         stage.change(&owner, "-n 2 SET {06S}doubled second");
     }
+
     stage.follow_all();
+
     assert_eq!(stage.send(&target, "MGET {06S}doubled {06S}a"), "new\nold");
     assert_eq!(stage.cluster.cli(&target, &["GET", odd_key]), "odd");
-    assert!(!has_databases || stage.send(&target, "-n 2 GET {06S}doubled") == "second");
+    if has_databases {
+        assert_eq!(stage.send(&target, "-n 2 GET {06S}doubled"), "second");
+    }
     stage.finish()
 }
 
@@ -194,6 +202,7 @@ fn fail_source(name: &'static str) -> Outcome {
     stage.send(&stage.primary, "WAIT 1 1000");
     stage.cluster.kill(&stage.primary);
     stage.await_reply(&stage.replica, "ROLE", "master");
+
     stage.follow_all();
     assert!(stage.is_running(&stage.primary), "the source is still down");
 
@@ -210,11 +219,13 @@ fn take_slot_by_force(name: &'static str) -> Outcome {
     let owner = stage.node(1);
     stage.change(&stage.primary, "SET {06S}kept value");
     stage.await_reply(&stage.replica, "KEYS {06S}kept", "kept");
+
     stage.change(&owner, &format!("CLUSTER SETSLOT 0 IMPORTING {}", stage.id(&stage.primary)));
     stage.change(&owner, &format!("CLUSTER SETSLOT 0 NODE {}", stage.id(&owner)));
     stage.await_reply(&stage.primary, "GET {06S}kept", "MOVED");
     stage.exporter.fresh();
     assert_eq!(stage.send(&stage.replica, "KEYS {06S}kept"), "{06S}kept");
+
     stage.decide_to_restore();
     assert_eq!(stage.send(&owner, "GET {06S}kept"), "value");
     stage.finish()
@@ -271,10 +282,8 @@ fn is_valkey_9(stage: &Stage) -> bool {
 fn start_atomic_migration(stage: &Stage) {
     let target = stage.node(1);
     if is_valkey_9(stage) {
-        stage.change(
-            &stage.primary,
-            &format!("CLUSTER MIGRATESLOTS SLOTSRANGE 0 0 NODE {}", stage.id(&target)),
-        );
+        let command = format!("CLUSTER MIGRATESLOTS SLOTSRANGE 0 0 NODE {}", stage.id(&target));
+        stage.change(&stage.primary, &command);
     } else {
         let reply = stage.send(&target, "CLUSTER MIGRATION IMPORT 0 0");
         assert!(!reply.starts_with("ERR"), "{reply}");
@@ -290,6 +299,7 @@ fn load_keys_of_another_primary(name: &'static str) -> Outcome {
     stage.unassign_slot("0");
     stage.change(&owner, "CLUSTER ADDSLOTS 0");
     stage.await_reply(&stage.primary, "GET {06S}", "MOVED");
+
     stage.restart(&stage.primary);
     stage.await_reply(&stage.primary, "CLUSTER INFO", "cluster_state:ok");
     assert!(stage.send(&stage.primary, "CLUSTER NODES").contains("[0-<-"), "the slot is not importing");
@@ -297,9 +307,11 @@ fn load_keys_of_another_primary(name: &'static str) -> Outcome {
         stage.change(&stage.primary, "CLUSTER SETSLOT 0 STABLE");
     }
     stage.exporter = watch(stage.cluster.nodes(), "", "sweep_interval: 3s");
+
     stage.follow_up_to_decision();
     stage.await_reply(&owner, "CLUSTER INFO", "cluster_state:ok");
     assert_eq!(stage.send(&owner, "EXISTS {06S}deleted"), "0");
+
     stage.decide_to_restore();
     stage.finish()
 }
@@ -313,6 +325,7 @@ fn move_slot_without_keys(name: &'static str) -> Outcome {
     stage.change(&owner, "CLUSTER ADDSLOTS 0");
     stage.await_reply(&owner, "SET {06S} new", "OK");
     stage.exporter = watch(stage.cluster.nodes(), "", "sweep_interval: 3s");
+
     stage.decide_to_restore();
     assert_eq!(stage.send(&owner, "GET {06S}"), "new");
     stage.finish()

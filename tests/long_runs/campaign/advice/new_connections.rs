@@ -13,10 +13,14 @@ use crate::common::authority::Authority;
 pub(super) static SCENARIOS: &[Scenario] = &[
     Scenario("connections_refused limit_reached", |name| {
         let mut stage = Stage::new(name, primaries().conf("maxclients 100"));
-        let clients = (open_connections(&stage, 100), keep_full(&stage));
+        let clients = open_connections(&stage, 100);
+        let newcomers = keep_full(&stage);
+
         stage.follow_until("Stop");
         drop(clients);
+        drop(newcomers);
         stage.await_reply(&stage.primary, "PING", "PONG");
+
         stage.follow_all();
         let _clients = open_connections(&stage, 100);
         stage.finish()
@@ -33,6 +37,7 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         let mut stage = start_with_tls(name, &authority, "");
         let (certificate, _) = authority.issue_until("node", "127.0.0.1", 2020);
         stage.change(&stage.primary, &format!("CONFIG SET tls-cert-file {}", certificate.display()));
+
         stage.follow_up_to("configure");
         authority.issue("node", "127.0.0.1");
         stage.fill_in("FILE", &certificate.display().to_string());
@@ -46,14 +51,14 @@ fn keep_connecting(stage: &Stage) -> Sender<()> {
     repeat(50, move || drop(TcpStream::connect(&address)))
 }
 
-/// The same, but accepted connections stay open. They take the place that a probe or a key count of the exporter leaves.
+/// Like [`keep_connecting`], but accepted connections stay open. They take the place that a probe or a key count of the exporter leaves.
 fn keep_full(stage: &Stage) -> Sender<()> {
     let client = redis::Client::open(format!("redis://{}", stage.primary)).expect("an address");
     let mut accepted = Vec::new();
     repeat(50, move || {
-        if let Ok(mut connection) = client.get_connection()
-            && redis::cmd("PING").exec(&mut connection).is_ok()
-        {
+        let Ok(mut connection) = client.get_connection() else { return };
+        let reply = redis::cmd("PING").exec(&mut connection);
+        if reply.is_ok() {
             accepted.push(connection);
         }
     })
@@ -64,11 +69,13 @@ fn listen_elsewhere(name: &'static str) -> Outcome {
     stage.serves_old_connections = true;
     let _clients = keep_connecting(&stage);
     let mut old = connect(&stage.cluster, &stage.primary).expect("a connection");
+
     let mut bind =
         |host: &str| redis::cmd("CONFIG").arg(&["SET", "bind", host]).exec(&mut old).expect("a new address");
     stage.wait_for("the usual rate is known", || {
         stage.cluster.number(&stage.primary, &["INFO"], "total_connections_received") > 500.0
     });
+
     bind("127.0.0.2");
     stage.follow_up_to("configure");
     stage.await_reply(&stage.replica, "ROLE", "master");

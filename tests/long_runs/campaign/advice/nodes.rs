@@ -23,9 +23,11 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         stage.send(&stage.primary, "CLIENT KILL TYPE normal");
         let clients = open_connections(&stage, 100);
         stage.exporter.signal("CONT");
+
         stage.follow_until("Stop");
         drop(clients);
         stage.await_reply(&stage.primary, "PING", "PONG");
+
         stage.follow_all();
         let _clients = open_connections(&stage, 100);
         stage.finish()
@@ -39,9 +41,11 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         // A primary waits for two seconds by its clock after its start.
         let clock = stage.restart_with_own_clock();
         clock.set("-3600");
+
         stage.follow_up_to("configure");
         stage.await_reply(&stage.replica, "SET {06S} 1", "OK");
         clock.set("+0");
+
         stage.follow_up_to("restart");
         stage.restart(&stage.primary);
         stage.finish()
@@ -60,7 +64,8 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         for node in stage.cluster.nodes() {
             stage.send(node, "CLIENT KILL TYPE normal");
         }
-        // It counts the closed connections for a minute.
+
+        // `clients_rejected` counts the closed connections for a minute.
         stage.remaining_checks = &["clients_rejected"];
         stage.finish()
     }),
@@ -70,6 +75,7 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         stage.await_reply(&stage.replica, "INFO replication", "master_link_status:up");
         stage.await_reply(&stage.primary, "SET {06S} 1", "OK");
         clock.set("+5");
+
         stage.follow_up_to("configure");
         stage.await_reply(&stage.replica, "ROLE", "master");
         clock.set("+0");
@@ -85,10 +91,12 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         stage.cluster.kill(&stage.primary);
         stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_state:fail");
         stage.exporter.fresh();
+
         for node in &stage.cluster.nodes()[1..] {
             stage.change(node, "CONFIG SET cluster-require-full-coverage no");
         }
         stage.cluster.start(&stage.primary);
+
         stage.finish()
     }),
     Scenario("config_drift emergency_value_suspected", |name| {
@@ -109,6 +117,7 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         stage.change(&stage.primary, "CONFIG SET repl-diskless-sync-delay 86400");
         stage.cluster.kill(&stage.replica);
         stage.serves_old_connections = true;
+
         stage.follow_all();
         stage.cluster.start(&stage.replica);
         stage.finish()
@@ -127,6 +136,7 @@ pub(super) static SCENARIOS: &[Scenario] = &[
             sleep(Duration::from_millis(230));
             signal(pid, "CONT");
         });
+
         stage.follow_all();
         drop(throttle);
         stage.finish()
@@ -137,11 +147,8 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         stage.finish()
     }),
     Scenario("view_incomplete missing_permissions", |name| {
-        let mut stage = Stage::with_config(
-            name,
-            primaries().conf("user monitor on >secret +@all"),
-            "username: monitor, password: secret",
-        );
+        let shape = primaries().conf("user monitor on >secret +@all");
+        let mut stage = Stage::with_config(name, shape, "username: monitor, password: secret");
         stage.cluster.all(&["ACL", "SETUSER", "monitor", "-cluster"]);
         stage.expected_errors = &["not configured to use an ACL file"];
         stage.finish()
@@ -150,7 +157,11 @@ pub(super) static SCENARIOS: &[Scenario] = &[
 ];
 
 pub(super) fn open_connections(stage: &Stage, count: usize) -> Vec<TcpStream> {
-    (0..count).map(|_| TcpStream::connect(&stage.primary).expect("a connection")).collect()
+    let mut connections = Vec::new();
+    for _ in 0..count {
+        connections.push(TcpStream::connect(&stage.primary).expect("a connection"));
+    }
+    connections
 }
 
 /// A directory at the path of the RDB file makes saves fail, until a step repairs the disk.
@@ -160,6 +171,7 @@ fn fail_to_save(name: &'static str) -> Outcome {
     std::fs::create_dir(&file).expect("a directory");
     stage.send(&stage.primary, "BGSAVE");
     let _client = stage.keep_sending("SET {06S} 1");
+
     stage.follow_up_to("repair_disk");
     std::fs::remove_dir(file).expect("removed");
     stage.finish()
@@ -172,10 +184,12 @@ fn hang_child(name: &'static str, persistence: &str, command: &str) -> Outcome {
     stage.change(&stage.primary, "CONFIG SET rdb-key-save-delay 1000000");
     stage.await_reply(&stage.primary, command, "started");
     stage.change(&stage.primary, "CONFIG SET rdb-key-save-delay 0");
+
     let server = stage.cluster.pid(&stage.primary);
     let child = std::fs::read_to_string(format!("/proc/{server}/task/{server}/children")).expect("a child");
     signal(child.trim().parse().expect("one process"), "STOP");
     stage.fill_in("PID", child.trim());
+
     stage.follow_until("End");
     stage.change(&stage.primary, "SET {06S} 1");
     stage.finish()
@@ -189,6 +203,7 @@ pub(super) fn start_with_tls(name: &'static str, authority: &Authority, limits: 
         .conf("tls-port {spare}\ntls-cluster yes\ntls-auth-clients no")
         .conf(&format!("tls-ca-cert-file {ca}"))
         .conf(&format!("tls-cert-file {}\ntls-key-file {}", certificate.display(), key.display()));
+
     let mut stage = Stage::new(name, shape);
     let seed = format!("127.0.0.1:{}", stage.setting(&stage.primary, "tls-port"));
     stage.exporter = watch(&[seed], &format!("tls: {{ca_file: {ca}}}, limits: {{{limits}}}"), "");
@@ -201,6 +216,7 @@ fn renew_certificate(name: &'static str) -> Outcome {
     let mut stage = start_with_tls(name, &authority, "certificate_remaining_seconds: 36500d");
     let (certificate, _) = authority.issue_until("node", "127.0.0.1", 2100);
     stage.change(&stage.primary, &format!("CONFIG SET tls-cert-file {}", certificate.display()));
+
     stage.follow_up_to("configure");
     authority.issue("node", "127.0.0.1");
     stage.fill_in("FILE", &certificate.display().to_string());

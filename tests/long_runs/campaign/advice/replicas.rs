@@ -23,6 +23,7 @@ pub(super) static SCENARIOS: &[Scenario] = &[
     Scenario("replica_link_down login_refused", |name| {
         let mut stage = Stage::with_config(name, in_memory().password("secret"), "password: secret");
         stage.break_link();
+
         stage.follow_up_to("configure");
         stage.change(&stage.replica, "CONFIG SET masterauth secret");
         stage.finish()
@@ -30,6 +31,7 @@ pub(super) static SCENARIOS: &[Scenario] = &[
     Scenario("replica_link_down no_connection", |name| {
         let mut stage = Stage::new(name, in_memory());
         stage.break_link();
+
         stage.follow_up_to("reconnect");
         stage.cluster.cli(&stage.replica, &["CONFIG", "SET", "masterauth", ""]);
         stage.finish()
@@ -38,9 +40,10 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         let stage = Stage::new(name, without_failover());
         stage.change(&stage.primary, "CONFIG SET repl-diskless-sync-delay 86400");
         stage.cluster.kill(&stage.replica);
-        // With the file of its first sync, it would need no full one.
+        // With the file of its first sync, the replica would need no full one.
         drop(std::fs::remove_file(stage.cluster.file(&stage.replica, "dump.rdb")));
         stage.cluster.start(&stage.replica);
+
         stage.finish()
     }),
     Scenario("node_failed replaced_or_replica", |name| {
@@ -52,14 +55,14 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         let mut stage = Stage::new(name, in_memory());
         let id = stage.id(&stage.primary);
         stage.cluster.kill(&stage.primary);
+
         stage.takes_last_resort = true;
         stage.read_finding();
         stage.start_new_server();
         stage.follow_all();
-        assert!(
-            !stage.send(&stage.replica, "CLUSTER NODES").contains(&id),
-            "the old primary is still listed"
-        );
+
+        let table = stage.send(&stage.replica, "CLUSTER NODES");
+        assert!(!table.contains(&id), "the old primary is still listed");
         stage.finish()
     }),
     Scenario("node_failed nodes_are_away_together", |_| {
@@ -74,6 +77,7 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         let mut stage = Stage::new(name, in_memory());
         let bus = BusRelays::start(&stage.cluster);
         bus.isolate(&[&stage.replica]);
+
         stage.follow_up_to("reconnect");
         bus.reconnect();
         stage.finish()
@@ -90,12 +94,11 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         // Only its primary suspects the replica. If it had failed, `node_failed` would have the steps.
         stage.change(&stage.primary, "CONFIG SET cluster-node-timeout 3000");
         stage.cluster.kill(&stage.replica);
+
         stage.read_finding();
-        stage
-            .cluster
-            .nodes()
-            .iter()
-            .for_each(|node| _ = stage.send(node, "CONFIG SET cluster-node-timeout 15000"));
+        for node in stage.cluster.nodes() {
+            stage.send(node, "CONFIG SET cluster-node-timeout 15000");
+        }
         stage.follow_all();
         stage.change(&stage.replica, "CONFIG SET cluster-node-timeout 15000");
         stage.finish()
@@ -112,6 +115,7 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         let id = stage.id(&stage.replica);
         stage.cluster.kill(&stage.replica);
         stage.forget(&id);
+
         stage.start_new_server();
         stage.finish()
     }),
@@ -142,6 +146,7 @@ pub(super) static SCENARIOS: &[Scenario] = &[
     }),
     Scenario("nodes_misplaced empty_primary", |name| {
         let mut stage = Stage::new(name, in_memory());
+
         let idle = stage.cluster.add();
         stage.cluster.meet(&idle);
         stage.finish()
@@ -156,8 +161,10 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         let mut stage = Stage::new(name, without_failover().conf("min-replicas-to-write 1"));
         stage.cluster.kill(&stage.replica);
         let _client = stage.keep_sending("SET {06S} 1");
+
         stage.follow_until("Bring");
         stage.change(&stage.primary, "SET {06S} 1");
+
         stage.cluster.start(&stage.replica);
         stage.await_reply(&stage.primary, "INFO replication", "online");
         stage.finish()
@@ -180,11 +187,13 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         let shape = without_failover().conf("client-output-buffer-limit replica 0 2mb 600");
         let mut stage =
             Stage::new(name, shape.conf("repl-backlog-size 1mb").conf("enable-debug-command yes"));
+
         // The replica reads only a little between two pauses.
         let mut client = super::client_view::connect(&stage.cluster, &stage.replica).expect("a connection");
         let pauses = repeat(0, move || drop(redis::cmd("DEBUG").arg("SLEEP").arg(0.3).exec(&mut client)));
         // The lag must outlast the 20 seconds in which the rates still show this burst.
         write_bytes(&stage.primary, 250_000_000, 500);
+
         stage.follow_until("Let");
         drop(pauses);
         stage.finish()
@@ -194,6 +203,7 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         let mut stage = Stage::new(name, without_failover().conf("repl-diskless-sync no"));
         stage.change(&stage.primary, "ACL SETUSER default -psync");
         stage.send(&stage.primary, "CLIENT KILL TYPE replica");
+
         stage.fill_in(" 'USER name' ", " default ");
         stage.follow_all();
         // The first sync, that by SYNC, and that of the repair. A partial sync would resume at the wrong offset.
@@ -208,15 +218,22 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         let mut stage = Stage::with_config(name, shape, "limits: {replication_lag_seconds: 5s}");
         stage.change(&stage.primary, "ACL SETUSER default -psync");
         let _writer = stage.keep_sending("SET {06S} 1");
+
         // The only acknowledgement must come before the child process of the primary has ended.
-        let has_missed_stream = |_| {
+        let mut has_missed_stream = false;
+        for _ in 0..40 {
             stage.send(&stage.primary, "CLIENT KILL TYPE replica");
             std::thread::sleep(std::time::Duration::from_secs(5));
+
             let info = stage.send(&stage.replica, "INFO replication");
             let silence = ["2", "3", "4", "5"].map(|seconds| format!("master_last_io_seconds_ago:{seconds}"));
-            silence.iter().any(|line| info.contains(line))
-        };
-        assert!((0..40).any(has_missed_stream), "the primary has never missed the acknowledgement");
+            has_missed_stream = silence.iter().any(|line| info.contains(line));
+            if has_missed_stream {
+                break;
+            }
+        }
+        assert!(has_missed_stream, "the primary has never missed the acknowledgement");
+
         stage.fill_in(" 'USER name' ", " default ");
         stage.finish()
     }),
@@ -245,6 +262,7 @@ pub(super) static SCENARIOS: &[Scenario] = &[
             set(&stage.cluster, node, "repl-backlog-size", "16384");
             set(&stage.cluster, node, "client-output-buffer-limit", "replica 20000 0 0");
         }
+
         let mut client = super::client_view::connect(&stage.cluster, &stage.primary).expect("a connection");
         let _writer = repeat(500, move || {
             drop(redis::cmd("SET").arg("{06S}").arg("x".repeat(200_000)).exec(&mut client));
@@ -258,6 +276,7 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         for (node, zone) in stage.cluster.nodes().iter().zip(["a", "a", "b", "a", "c", "c"]) {
             stage.change(node, &format!("CONFIG SET availability-zone {zone}"));
         }
+
         let new = stage.start_new_server();
         stage.change(&new, "CONFIG SET availability-zone b");
         stage.finish()
@@ -279,7 +298,7 @@ fn hang_sync(name: &'static str) -> Outcome {
     let mut stage = Stage::new(name, without_failover().conf("repl-diskless-sync no"));
     stage.change(&stage.primary, "CONFIG SET rdb-key-save-delay 1000000");
     stage.cluster.kill(&stage.replica);
-    // With the file of its first sync, it would need no full one.
+    // With the file of its first sync, the replica would need no full one.
     drop(std::fs::remove_file(stage.cluster.file(&stage.replica, "dump.rdb")));
     stage.cluster.start(&stage.replica);
     stage.await_reply(&stage.primary, "INFO persistence", "rdb_bgsave_in_progress:1");

@@ -45,9 +45,11 @@ fn break_command(mut stage: Stage, command: &[&str], removal: &str, code: &str) 
     let file = tempfile::NamedTempFile::new().expect("a file");
     std::fs::write(&file, code).expect("written");
     stage.fill_in(" -x ", &format!(" -x <{} ", file.path().display()));
+
     // Errors of the first ten seconds count as old.
     stage.exporter.fresh();
     std::thread::sleep(std::time::Duration::from_secs(11));
+
     stage.change(&stage.primary, removal);
     stage.finish()
 }

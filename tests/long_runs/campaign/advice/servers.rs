@@ -9,11 +9,11 @@ use crate::common::real_servers::{Programs, THREAD_PROGRAMS};
 #[derive(Clone, Copy)]
 pub(super) struct Server(pub(super) &'static str);
 
-/// It has faults that newer servers repair themselves, such as chains of replicas and lost addresses.
+/// A server with faults that newer ones repair themselves, such as chains of replicas and lost addresses.
 pub(super) const REDIS_7_0: Server = Server("redis-7.0");
 /// This build of conda-forge can defragment, which those of Debian cannot.
 pub(super) const REDIS_7_2: Server = Server("redis-7.2");
-/// It hides the keys of slots that it does not own.
+/// A server that hides the keys of slots that it does not own.
 pub(super) const REDIS_8_6: Server = Server("redis-8.6");
 pub(super) const VALKEY_9: Server = Server("valkey-9");
 

@@ -38,6 +38,7 @@ impl Ran {
         let script =
             format!("echo yes | ({}) 2>&1", line.replace("redis-cli ", &format!("{} ", cli_program())));
         let programs = Path::new(env!("CARGO_BIN_EXE_redis-cluster-exporter")).parent().expect("a directory");
+
         let mut shell = Command::new("timeout");
         shell
             .args([&compute_limit(line).to_string(), "sh", "-c", &script])
@@ -45,6 +46,7 @@ impl Ran {
             .env_clear();
         shell.env("PATH", format!("{}:{}", programs.display(), std::env::var("PATH").expect("PATH")));
         shell.envs(password.map(|password| ("REDISCLI_AUTH", password)));
+
         let ended = shell.output().expect("a shell");
         let output = String::from_utf8_lossy(&ended.stdout).into_owned();
         Self { line: line.to_owned(), output, code: ended.status.code() }
@@ -52,16 +54,22 @@ impl Ran {
 
     /// The first line of the output with an error that is not among the expected ones. `repair` reports errors by its exit code.
     pub(super) fn find_error(&self, expected: &[&str]) -> Option<&str> {
+        if self.is_repair() {
+            return None;
+        }
+
         let has_any = |line: &str, parts: &[&str]| parts.iter().any(|part| line.contains(part));
-        self.output
-            .lines()
-            .find(|line| !self.is_repair() && has_any(line, &ERRORS) && !has_any(line, expected))
+        let is_unexpected_error = |line: &&str| has_any(line, &ERRORS) && !has_any(line, expected);
+        self.output.lines().find(is_unexpected_error)
     }
 
     /// Whether the exit code shows a failure. In a step that need not succeed, a command that only looks at the host may find nothing.
     pub(super) fn has_failed(&self, must_succeed: bool) -> bool {
-        let may_fail = !must_succeed && !self.line.contains("redis-cli ") && !self.is_repair();
-        self.code != Some(0) && (!may_fail || self.code == Some(TIMED_OUT))
+        match self.code {
+            Some(0) => false,
+            Some(TIMED_OUT) => true,
+            _ => must_succeed || self.line.contains("redis-cli ") || self.is_repair(),
+        }
     }
 
     fn is_repair(&self) -> bool {

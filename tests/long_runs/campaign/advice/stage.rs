@@ -34,7 +34,7 @@ pub(super) struct Stage {
     pub(super) cluster: Cluster,
     /// The first primary at the start, which owns slot 0.
     pub(super) primary: String,
-    /// Its replica at the start; empty if it has none.
+    /// The replica of the first primary at the start; empty if there is none.
     pub(super) replica: String,
     /// Number of keys that must be there in the end.
     pub(super) keys: usize,
@@ -205,7 +205,9 @@ impl Stage {
 
             // For a file that `rejoin` has not written, `restore` asks for a server with the copy.
             let file = shown.split(' ').find(|word| word.ends_with(".resp") && !word.contains(','));
-            if let Some(file) = file.filter(|file| !self.directory.path().join(file).exists()) {
+            if let Some(file) = file
+                && !self.directory.path().join(file).exists()
+            {
                 line = line.replace(file, "BACKUP_HOST:BACKUP_PORT");
             }
             lines.extend(self.fill_in_words(&line));
@@ -232,25 +234,29 @@ impl Stage {
         if let Some(text) = self.failing_step {
             self.fail(&format!("the step with `{text}` fails"));
         }
+
         self.wait_for("all keys can be written and are replicated", || {
             let after = ClientView::read(&self.cluster);
             after.writable.len() == self.keys && after.replicas_in_sync == after.replicas
         });
+
         let mut open = Vec::new();
         self.wait_for("the findings end", || {
             sleep(Duration::from_secs(1));
             open = self.findings();
             open.retain(|(_, finding)| finding["severity"] != "P3" || name_of(finding) == self.name);
-            // These count past gaps for ten minutes or an hour, which no step can change.
+            // These two checks count past gaps for ten minutes or an hour, which no step can change.
             open.retain(|(_, finding)| {
                 finding["check"] != "slots_flapping" && finding["check"] != "slots_interrupted"
             });
             open.iter().all(|(_, finding)| self.remaining_checks.iter().any(|code| finding["check"] == *code))
         });
+
         let after = ClientView::read(&self.cluster);
         let (before, urgent) = self.before.as_ref().expect("read with the finding");
         assert!(before.readable.is_subset(&after.readable), "{}: keys were lost", self.name);
         assert_eq!(read_settings(&self.cluster), self.settings, "{}", self.name);
+
         let cells = [
             (before.readable.len(), after.readable.len()),
             (before.writable.len(), after.writable.len()),
@@ -299,8 +305,9 @@ impl Stage {
             polls == 3
         });
 
-        if !self.serves_old_connections && self.cluster.nodes().iter().any(|node| fresh_check::is_down(node))
-        {
+        let has_node_down = !self.serves_old_connections
+            && self.cluster.nodes().iter().any(|node| fresh_check::is_down(node));
+        if has_node_down {
             HAD_NODE_DOWN.set(true);
             if IS_FRESH.get() {
                 found = vec![self.read_fresh_finding(name)];
@@ -345,26 +352,33 @@ impl Stage {
 
     /// Does the action of a step, and runs its commands.
     fn follow(&mut self, step: &Json) {
-        let (text, action) = (step["text"].as_str().expect("a text"), step["action"].as_str());
+        let text = step["text"].as_str().expect("a text");
+        let action = step["action"].as_str();
         let lines = list_strings(&step["commands"]).flat_map(|line| self.fill_in_words(line));
         let lines = Vec::from_iter(lines);
         self.transcript += &format!("{text}\n");
+
         for node in list_strings(&step["nodes"]) {
             self.control_process(action.expect("nodes belong to an action"), node);
         }
+
         let must_succeed = step["must_succeed"] == true;
         for line in lines {
             let ran = self.execute(&line);
             if !ran.has_failed(must_succeed) {
                 continue;
             }
-            if self.failing_step.take_if(|part| text.contains(*part)).is_none() {
+
+            let expected_failure = self.failing_step.take_if(|part| text.contains(*part));
+            if expected_failure.is_none() {
                 self.fail("the command succeeds");
             }
             if must_succeed {
-                return self.steps.clear();
+                self.steps.clear();
+                return;
             }
         }
+
         sleep(READING_TIME);
     }
 
@@ -379,18 +393,22 @@ impl Stage {
 
     /// Runs a command line of the scenario, which must succeed.
     pub(super) fn run(&mut self, line: &str) {
-        if self.execute(line).has_failed(true) {
+        let ran = self.execute(line);
+        if ran.has_failed(true) {
             self.fail("the command succeeds");
         }
     }
 
     /// Runs a command line, which may print only the errors that the scenario expects.
     fn execute(&mut self, line: &str) -> Ran {
-        assert!(!line.contains("HOST") && !line.contains("_PORT"), "{}: not filled in: {line}", self.name);
+        assert!(!line.contains("HOST"), "{}: not filled in: {line}", self.name);
+        assert!(!line.contains("_PORT"), "{}: not filled in: {line}", self.name);
+
         let ran = Ran::run(line, self.directory.path(), self.cluster.password());
         let output = ran.output.replace(['\r', '\n'], " ");
         self.transcript += &format!("  $ {line}\n    exit {}: {output:.900}\n", ran.code.unwrap_or(-1));
         self.output += &ran.output;
+
         if let Some(error) = ran.find_error(self.expected_errors) {
             self.fail(&format!("no error: {error}"));
         }
@@ -410,13 +428,10 @@ impl Stage {
     pub(super) fn fail(&self, expected: &str) -> ! {
         let mut text = format!("{}: expected: {expected}\n{}", self.name, self.transcript);
         for (_, finding) in self.findings() {
-            text += &format!(
-                "open: {} (cause: {}): {}\n",
-                name_of(&finding),
-                finding["cause"],
-                finding["summary"]
-            );
+            let name = name_of(&finding);
+            text += &format!("open: {name} (cause: {}): {}\n", finding["cause"], finding["summary"]);
         }
+
         let view = ClientView::read(&self.cluster);
         panic!("{text}{} keys readable, {} writable", view.readable.len(), view.writable.len());
     }

@@ -20,19 +20,19 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         let bus = BusRelays::start(&stage.cluster);
         bus.isolate(&[&stage.replica]);
         stage.cluster.kill(&stage.primary);
+
         stage.follow_up_to("reconnect");
         bus.reconnect();
         stage.finish_with_takeover()
     }),
     Scenario("slots_uncovered replica_has_old_keys", |name| {
-        let stage = Stage::new(
-            name,
-            in_memory().conf("cluster-replica-validity-factor 1").conf("repl-ping-replica-period 1"),
-        );
+        let shape = in_memory().conf("cluster-replica-validity-factor 1").conf("repl-ping-replica-period 1");
+        let stage = Stage::new(name, shape);
         set_saves_of_replicas(&stage, "3600 1");
         stage.break_link();
         std::thread::sleep(std::time::Duration::from_secs(65));
         stage.cluster.kill(&stage.primary);
+
         promote_saving_replica(stage)
     }),
     Scenario("slots_uncovered indirect_replica_has_the_keys", |name| {
@@ -42,8 +42,9 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         stage.cluster.kill(&stage.replica);
         stage.cluster.kill(&stage.primary);
         stage.await_reply(&added, "CLUSTER INFO", "cluster_state:fail");
+
         stage.let_failed_nodes_rejoin();
-        // The old replica can go on following the old primary, which is a replica itself now.
+        // The old replica can go on following the old primary, which has become a replica itself.
         if stage.cluster.myself(&stage.replica)[3] == stage.id(&stage.primary) {
             stage.continue_with("replica_orphaned another_node_owns_the_slots");
         }
@@ -53,11 +54,13 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         let mut stage = Stage::new(name, primaries());
         stage.cluster.kill(&stage.primary);
         stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_state:fail");
+
         stage.follow_up_to("start");
         stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_state:ok");
         stage.follow_until("Start");
         stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_slots_ok:16384");
         stage.follow_all();
+
         assert_eq!(stage.setting(&stage.node(1), "cluster-require-full-coverage"), "yes");
         stage.finish()
     }),
@@ -68,8 +71,10 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         stage.cluster.cli(&stage.primary, &["--rdb", file.to_str().expect("UTF-8")]);
         let backup = Standalone::with_copy_of(copy.path());
         stage.fill_in_servers("BACKUP", std::slice::from_ref(&backup.address));
+
         stage.cluster.kill(&stage.primary);
         stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_state:fail");
+
         stage.follow_up_to("start");
         stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_state:ok");
         stage.follow_until("Start");
@@ -77,6 +82,7 @@ pub(super) static SCENARIOS: &[Scenario] = &[
             stage.await_reply(node, "CLUSTER INFO", "cluster_slots_ok:16384");
         }
         stage.await_reply(&stage.primary, "CLUSTER INFO", "cluster_state:ok");
+
         // `check` cannot know that the primary has saved nothing, so it names no backup.
         if super::IS_FRESH.get() {
             stage.keys = KEYS_OF_OTHER_SHARDS;
@@ -84,6 +90,7 @@ pub(super) static SCENARIOS: &[Scenario] = &[
             stage.decide_to_restore();
         }
         stage.follow_all();
+
         assert_eq!(stage.setting(&stage.node(1), "cluster-require-full-coverage"), "yes");
         stage.finish()
     }),
@@ -98,6 +105,7 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         let mut stage = Stage::new(name, primaries());
         let bus = BusRelays::start(&stage.cluster);
         bus.isolate(&[&stage.primary]);
+
         stage.follow_up_to("reconnect");
         bus.reconnect();
         stage.finish()
@@ -106,13 +114,16 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         let mut stage = Stage::new(name, without_failover());
         stage.block_by_script(&stage.primary, "");
         stage.failing_step = Some("Promote");
+
         stage.follow_all();
+
         assert!(stage.send(&stage.primary, "ROLE").starts_with("master"), "a failover without need");
         stage.finish()
     }),
     Scenario("slots_uncovered owner_runs_a_script", |name| {
         let mut stage = Stage::new(name, without_failover());
         stage.block_by_script(&stage.primary, "redis.call('SET', KEYS[1], 1)");
+
         stage.expected_errors = &["UNKILLABLE"];
         stage.finish_with_takeover()
     }),
@@ -131,15 +142,18 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         play_on(&[REDIS_8_6])?;
         let mut stage = Stage::new(name, primaries());
         stage.unassign_slot("0");
+
         stage.read_finding();
         let listed = stage.send(&stage.primary, "KEYS *").lines().count();
-        assert!(stage.send(&stage.primary, "DBSIZE").parse::<usize>().expect("a number") > listed);
+        let counted: usize = stage.send(&stage.primary, "DBSIZE").parse().expect("a number");
+        assert!(counted > listed);
         stage.finish()
     }),
     Scenario("slots_uncovered servers_hide_their_keys", |name| {
         play_on(&[REDIS_8_6])?;
         let mut stage = Stage::new(name, primaries());
         stage.unassign_slot("0");
+
         // This exporter has not seen the former owner.
         stage.exporter = watch(stage.cluster.nodes(), "", "");
         stage.finish()
@@ -154,7 +168,9 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         // Redis 8.6.3 hangs in an endless loop when two nodes are replicas of each other.
         play_on(&[REDIS_7_0, VALKEY_9])?;
         let stage = Stage::new(name, in_memory().conf("appendonly yes"));
-        let (own, other) = (stage.id(&stage.primary), stage.id(&stage.replica));
+        let own = stage.id(&stage.primary);
+        let other = stage.id(&stage.replica);
+
         stage.cluster.kill(&stage.primary);
         stage.cluster.kill(&stage.replica);
         for node in [&stage.primary, &stage.replica] {
@@ -163,6 +179,7 @@ pub(super) static SCENARIOS: &[Scenario] = &[
             });
             stage.cluster.start(node);
         }
+
         stage.finish()
     }),
     Scenario("quorum_lost", |name| {
@@ -178,6 +195,7 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         stage.cluster.kill(&stage.replica);
         stage.cluster.kill(&stage.primary);
         stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_state:fail");
+
         promote_saving_replica(stage)
     }),
     Scenario("slots_uncovered owner_has_the_keys", |name| {
@@ -252,6 +270,7 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         let stage = Stage::new(name, in_memory().conf("cluster-replica-validity-factor 0"));
         stage.change(&stage.replica, "SAVE");
         stage.cluster.kill(&stage.replica);
+
         // A node that has the highest epoch takes no new one.
         let other = stage.send(&stage.node(1), "CLUSTER BUMPEPOCH");
         let highest = other.split(' ').next_back().expect("an epoch");
@@ -261,13 +280,16 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         for voter in [stage.node(1), stage.node(2)] {
             stage.await_reply(&voter, "CLUSTER NODES", &format!(" {epoch} connected 0-5460"));
         }
+
         stage.cluster.kill(&stage.primary);
         stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_state:fail");
         stage.cluster.start(&stage.replica);
         set_saves_of_replicas(&stage, "3600 1");
+
         stage.await_reply(&stage.replica, "CLUSTER INFO", "cluster_slots_fail:5461");
         std::thread::sleep(std::time::Duration::from_secs(15));
         assert!(stage.send(&stage.replica, "ROLE").starts_with("slave"), "the replica was elected");
+
         promote_saving_replica(stage)
     }),
     Scenario("slots_uncovered slots_were_left_behind", |name| {
@@ -277,10 +299,12 @@ pub(super) static SCENARIOS: &[Scenario] = &[
         stage.await_reply(&stage.replica, "ROLE", "master");
         stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_slots_ok:16384");
         stage.exporter.fresh();
-        // That stands in for a race. The slot has no keys.
+
+        // Giving the slot back to the dead primary stands in for a race. The slot has no keys.
         for node in [stage.replica.clone(), stage.node(1), stage.node(2)] {
             stage.change(&node, &format!("CLUSTER SETSLOT 1 NODE {dead}"));
         }
+
         stage.follow_up_to("start");
         // Without shard ids, `check` cannot know the former replica. The owner then keeps its slot, and is a shard of its own.
         if super::IS_FRESH.get() {
