@@ -12,17 +12,20 @@ use redis_cluster_exporter::model::alert::Alert;
 use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
 use redis_cluster_exporter::model::finding::Severity;
 
-/// Polls these clusters at these seconds. Returns whether the alert of the check was due; `None` if nothing was decided.
+/// Polls each cluster at its second. Returns for each poll whether an alert of the check was due, or `None` if it had no alert.
 fn is_due(code: &str, polls: &[(u64, &Cluster)]) -> Vec<Option<bool>> {
     let mut analyzer = Analyzer::new();
     let mut due = Vec::new();
+
     for (seconds, cluster) in polls {
-        let result =
-            poll_as_planned(&mut analyzer, (*cluster).clone().later(Duration::from_secs(*seconds))).0;
+        let cluster = (*cluster).clone().later(Duration::from_secs(*seconds));
+        let result = poll_as_planned(&mut analyzer, cluster).0;
+
         let alerts: Vec<bool> =
             result.alerts.iter().filter(|alert| alert.check == code).map(|alert| alert.is_due).collect();
         due.push(if alerts.is_empty() { None } else { Some(alerts.contains(&true)) });
     }
+
     due
 }
 
@@ -44,9 +47,12 @@ fn with_failed_primary() -> Cluster {
 
 #[test]
 fn alert_is_due_after_its_hold_and_ends_after_its_problem() {
-    let (healthy, failed) = (healthy(), with_failed_primary());
+    let healthy = healthy();
+    let failed = with_failed_primary();
     let polls = [(0, &healthy), (5, &failed), (30, &failed), (35, &failed), (40, &healthy), (500, &healthy)];
+
     let due = is_due("slots_uncovered", &polls);
+
     assert_eq!(due, [Some(false), None, None, Some(true), Some(true), Some(false)]);
 }
 
@@ -56,6 +62,7 @@ fn whole_cluster_is_reported_as_not_due_once_no_hold_is_running() {
     for (second, expected) in [(0, &[][..]), (30, &[false])] {
         let result =
             poll_as_planned(&mut analyzer, with_failed_primary().later(Duration::from_secs(second))).0;
+
         let alerts =
             result.alerts.iter().filter(|it| it.check == "slots_uncovered" && it.place.shard.is_empty());
         assert_eq!(Vec::from_iter(alerts.map(|alert| alert.is_due)), expected);
@@ -64,7 +71,9 @@ fn whole_cluster_is_reported_as_not_due_once_no_hold_is_running() {
 
 #[test]
 fn interruptions_do_not_start_the_hold_of_a_page_again() {
-    let (healthy, failed) = (healthy(), with_failed_primary());
+    let healthy = healthy();
+    let failed = with_failed_primary();
+
     let mut polls = Vec::new();
     for minute in 0..10 {
         for second in [0, 5, 10, 15, 20, 25] {
@@ -72,7 +81,9 @@ fn interruptions_do_not_start_the_hold_of_a_page_again() {
         }
         polls.push((minute * 40 + 30, &healthy));
     }
+
     let due = is_due("slots_uncovered", &polls);
+
     assert!(due.iter().take(6).all(|due| *due != Some(true)), "{due:?}");
     assert_eq!(due[polls.len() - 2], Some(true), "25 s of every 40 s are more than 3 min of 10: {due:?}");
 }
@@ -91,10 +102,13 @@ fn poll(analyzer: &mut Analyzer, second: u64, cluster: Cluster, code: &str) -> V
 /// Polls every `interval` seconds for a quarter of an hour. Returns the first second at which an alert of the check is due.
 fn find_first_due(code: &str, interval: usize, cluster_at: impl Fn(u64) -> Cluster) -> Option<u64> {
     let mut analyzer = Analyzer::new();
-    let is_due = |second: &u64| {
-        poll(&mut analyzer, *second, cluster_at(*second), code).iter().any(|alert| alert.is_due)
-    };
-    (0..900).step_by(interval).find(is_due)
+    for second in (0..900).step_by(interval) {
+        let alerts = poll(&mut analyzer, second, cluster_at(second), code);
+        if alerts.iter().any(|alert| alert.is_due) {
+            return Some(second);
+        }
+    }
+    None
 }
 
 #[test]
@@ -152,13 +166,13 @@ fn further_shard_joins_a_page_only_if_its_problem_lasts_for_ten_seconds() {
 fn rolling_restart_is_due_only_for_the_node_that_stays_away_whatever_the_priority() {
     for severity in [None, Some(Severity::P1)] {
         let mut analyzer = Analyzer::new();
-        analyzer
-            .setup
-            .overrides
-            .insert("node_failed".into(), CheckSettings { enabled: None, severity, hold: None });
+        let settings = CheckSettings { enabled: None, severity, hold: None };
+        analyzer.setup.overrides.insert("node_failed".into(), settings);
+
         for (second, node) in [(0, "r1"), (20, "r1"), (40, "r2"), (60, "r2"), (80, "r3"), (120, "r3")] {
             assert_eq!(poll(&mut analyzer, second, with_failed(node), "node_failed"), []);
         }
+
         let alerts = poll(&mut analyzer, 140, with_failed("r3"), "node_failed");
         assert!(matches!(&alerts[..], [alert] if alert.is_due && !alert.place.node.is_empty()), "{alerts:?}");
     }
@@ -166,23 +180,29 @@ fn rolling_restart_is_due_only_for_the_node_that_stays_away_whatever_the_priorit
 
 #[test]
 fn unknown_results_neither_start_nor_end_an_alert() {
-    let (healthy, failed, unknown) = (healthy(), with_failed_primary(), healthy().hide("m2").hide("m3"));
+    let failed = with_failed_primary();
+    let unknown = healthy().hide("m2").hide("m3");
+    let healthy = healthy();
     let due = |polls: &[(u64, &Cluster)]| is_due("slots_uncovered", polls);
+
     assert_eq!(
         due(&[(0, &failed), (15, &failed), (40, &unknown), (45, &failed)]),
         [None, None, None, Some(true)]
     );
+
     assert_eq!(
         due(&[(0, &failed), (40, &unknown), (45, &failed)]),
         [None; 3],
         "only two moments were observed"
     );
+
     assert_eq!(
         due(&[(0, &failed), (30, &failed), (700, &unknown), (705, &failed)])[3],
         Some(false),
         "the alert has ended"
     );
     assert_eq!(due(&[(0, &failed), (400, &unknown), (405, &failed)]), [None, None, None]);
+
     for (last, expected) in [(&failed, [Some(true), Some(true)]), (&healthy, [None, Some(false)])] {
         let polls = [(0, &failed), (30, &failed), (400, &unknown), (405, last), (410, last)];
         assert_eq!(due(&polls), [None, Some(true), None, expected[0], expected[1]]);
@@ -199,10 +219,9 @@ fn alert_ends_when_its_priority_changes_or_its_check_is_disabled() {
         (40, Some(false), None, &[(Severity::P1, false), (Severity::P3, false)]),
         (640, Some(false), None, &[]),
     ] {
-        analyzer
-            .setup
-            .overrides
-            .insert("slots_uncovered".into(), CheckSettings { enabled, severity, hold: None });
+        let settings = CheckSettings { enabled, severity, hold: None };
+        analyzer.setup.overrides.insert("slots_uncovered".into(), settings);
+
         let alerts = poll(&mut analyzer, second, with_failed_primary(), "slots_uncovered");
         assert_eq!(alerts.iter().map(|alert| (alert.severity, alert.is_due)).collect::<Vec<_>>(), expected);
     }
@@ -213,15 +232,19 @@ fn texts_of_cause_and_consequence_have_the_commands_of_the_page() {
     let mut analyzer = Analyzer::new();
     analyzer.poll(&with_failed_primary());
     let checked = poll_as_planned(&mut analyzer, with_failed_primary().later(Duration::from_secs(60)));
+
     let lines = checked.shown_commands("slots_uncovered").into_iter();
     let expected = Vec::from_iter(lines.filter(|line| line.contains("redis-cl")));
+
     for code in ["slots_uncovered", "node_failed"] {
         let alert = checked.0.alerts.iter().find(|alert| alert.check == code).unwrap();
         let text = alert.text.as_deref().unwrap();
         assert!(text.starts_with(checked.finding(code).summary.split(". ").next().unwrap()), "{text}");
+
         let shown =
             Vec::from_iter(text.split('`').filter(|part| part.contains("redis-cl")).map(str::to_owned));
-        assert!(!shown.is_empty() && expected.starts_with(&shown), "{text}");
+        assert!(!shown.is_empty(), "{text}");
+        assert!(expected.starts_with(&shown), "{text}");
         assert_eq!(shown.len() < expected.len(), text.ends_with("has the remaining steps."), "{text}");
     }
 }
@@ -230,6 +253,7 @@ fn texts_of_cause_and_consequence_have_the_commands_of_the_page() {
 fn text_loses_its_steps_when_the_problem_is_over() {
     let mut analyzer = Analyzer::new();
     poll(&mut analyzer, 0, with_failed_primary(), "");
+
     for (second, cluster, has_steps) in
         [(30, with_failed_primary(), true), (90, healthy(), false), (150, with_failed_primary(), true)]
     {
@@ -246,7 +270,9 @@ fn steps_are_withdrawn_at_once_when_a_node_may_have_the_last_copy_of_the_keys() 
         .info("m1", "uptime_in_seconds", "2")
         .info("m1", "db0", "keys=0,expires=0,avg_ttl=0")
         .info("m1", "run_id", "other");
+
     poll(&mut analyzer, 0, before.clone(), "");
+
     let mut text_at = |second, cluster| poll(&mut analyzer, second, cluster, "node_failed").remove(0).text;
     assert!(text_at(60, before).is_some());
     assert_eq!(text_at(65, emptied.clone()), None);
@@ -255,15 +281,18 @@ fn steps_are_withdrawn_at_once_when_a_node_may_have_the_last_copy_of_the_keys() 
 
 #[test]
 fn only_a_hundred_alerts_have_a_text() {
-    let cluster = Cluster::healthy(3, 34);
-    let cluster = cluster
-        .names()
-        .iter()
-        .fold(cluster, |cluster, name| cluster.info(name, "rdb_last_bgsave_status", "err"));
+    let mut cluster = Cluster::healthy(3, 34);
+    for name in cluster.names() {
+        cluster = cluster.info(&name, "rdb_last_bgsave_status", "err");
+    }
+
     let mut analyzer = Analyzer::new();
     analyzer.poll(&cluster);
+
     let alerts = poll(&mut analyzer, 300, cluster, "persistence_failing");
-    assert_eq!((alerts.len(), alerts.iter().filter(|alert| alert.text.is_some()).count()), (105, 100));
+
+    assert_eq!(alerts.len(), 105);
+    assert_eq!(alerts.iter().filter(|alert| alert.text.is_some()).count(), 100);
 }
 
 /// The figures of `docs/reference/scaling.md`.
@@ -273,15 +302,19 @@ fn ten_findings_whose_numbers_always_change_make_few_series_in_a_day() {
         let mut analyzer = Analyzer::new();
         let settings = CheckSettings { enabled: None, severity: Some(severity), hold: None };
         analyzer.setup.overrides.insert("replica_link_down".into(), settings);
+
         let mut series = BTreeSet::new();
-        for second in (0..120 + minutes * 60).step_by(if minutes > 60 { 1800 } else { 30 }) {
+        let interval = if minutes > 60 { 1800 } else { 30 };
+        for second in (0..120 + minutes * 60).step_by(interval) {
             let mut cluster = Cluster::healthy(10, 1);
             for replica in 1..=10 {
                 cluster = cluster.link(&format!("r{replica}"), Link::Down { seconds: second + 20 });
             }
+
             let alerts = poll(&mut analyzer, second, cluster, "replica_link_down");
             series.extend(alerts.into_iter().filter_map(|alert| Some((alert.place, alert.text?))));
         }
+
         assert_eq!(series.len(), expected, "{:?}", series.first());
     }
 }
@@ -292,8 +325,11 @@ fn no_label_has_more_than_a_thousand_bytes_and_two_have_the_steps_of_a_split_bra
     let split = healthy().split(&["m1"]).promote("r1").claims("m1", 0..=5460);
     let mut analyzer = Analyzer::new();
     analyzer.poll(&split);
+
     let checked = poll_as_planned(&mut analyzer, split.later(Duration::from_secs(300)));
-    let (steps, metrics) = (checked.shown_steps("split_brain"), exposition(&Arc::new(checked.0)));
+
+    let steps = checked.shown_steps("split_brain");
+    let metrics = exposition(&Arc::new(checked.0));
     let longest = metrics
         .lines()
         .filter(|line| !line.starts_with('#'))
@@ -301,12 +337,15 @@ fn no_label_has_more_than_a_thousand_bytes_and_two_have_the_steps_of_a_split_bra
         .map(|rest| rest.rfind('"').unwrap_or(0))
         .max();
     assert!((600..=1000).contains(&longest.unwrap()), "{longest:?}");
+
     let line = metrics
         .lines()
         .find(|line| line.contains("alert_text{") && line.contains("\"split_brain\""))
         .unwrap();
     let (text, more_steps) = line.split_once("\",more_steps=\"").unwrap();
-    assert!(text.contains(" First: ") && text.contains("repair save"), "{text}");
+
+    assert!(text.contains(" First: "), "{text}");
+    assert!(text.contains("repair save"), "{text}");
     assert_eq!(text.ends_with(" The status page has the remaining steps."), more_steps.contains(" Step "));
     assert!(line.contains(&format!(" Step {}: ", steps.len())), "{line}");
 }

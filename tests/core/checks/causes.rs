@@ -101,7 +101,8 @@ fn end_of_a_resync_loop_does_not_call_that_loop_open() {
 
     let mut ended = checked.0.alerts.iter().filter(|alert| alert.check == "resync_loop");
     let (text, _) = ended.find_map(|alert| alert.message.as_ref()).unwrap().split_text();
-    assert!(text.starts_with("Ended at ") && text.contains("Open at "), "{text}");
+    assert!(text.starts_with("Ended at "), "{text}");
+    assert!(text.contains("Open at "), "{text}");
     assert!(!text.contains("P2 Repeated full syncs"), "{text}");
 }
 

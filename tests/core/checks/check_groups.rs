@@ -42,7 +42,6 @@ pub(super) const SETUP_CHECKS: [&str; 16] = [
 ];
 
 /// The checks that read node tables.
-/// The checks tested in this file.
 pub(super) const TOPOLOGY_CHECKS: [&str; 21] = [
     "slots_uncovered",
     "split_brain",

@@ -19,21 +19,31 @@ fn healthy() -> Cluster {
     Cluster::healthy(3, 1)
 }
 
-pub(super) fn fail(cluster: Cluster, names: &[&str]) -> Cluster {
-    names.iter().fold(cluster, |cluster, name| cluster.kill(name).seen_by_all(name, FailureFlag::Fail))
+pub(super) fn fail(mut cluster: Cluster, names: &[&str]) -> Cluster {
+    for name in names {
+        cluster = cluster.kill(name).seen_by_all(name, FailureFlag::Fail);
+    }
+    cluster
 }
 
 fn change_all(change: fn(Cluster, &str) -> Cluster) -> Cluster {
-    healthy().names().iter().fold(healthy(), |cluster, name| change(cluster, name))
+    let mut cluster = healthy();
+    for name in cluster.names() {
+        cluster = change(cluster, &name);
+    }
+    cluster
 }
 
-/// Polls each cluster so many times, five seconds apart.
+/// Polls the cluster of each phase as often as the phase states, five seconds apart.
 pub(super) fn watch(phases: &[(usize, &Cluster)]) -> Vec<PollResult> {
-    let (mut analyzer, mut results) = (Analyzer::new(), Vec::new());
+    let mut analyzer = Analyzer::new();
+    let mut results = Vec::new();
+
     for cluster in phases.iter().flat_map(|(polls, cluster)| vec![*cluster; *polls]) {
         let cluster = cluster.clone().later(Duration::from_secs(5 * results.len() as u64));
         results.push(analyzer.analyze_without_replays(&cluster.replies()));
     }
+
     results
 }
 
@@ -45,7 +55,10 @@ pub(super) fn scrape(result: &PollResult, seconds_later: u64) -> Samples {
 
 #[test]
 fn blind_exporter_reports_no_alert_as_clear() {
-    for result in &watch(&[(3, &healthy()), (40, &change_all(Cluster::hang))])[3..] {
+    let results = watch(&[(3, &healthy()), (40, &change_all(Cluster::hang))]);
+
+    assert!(results[3..].iter().any(|result| !result.alerts.is_empty()));
+    for result in &results[3..] {
         assert!(result.alerts.iter().all(|alert| alert.is_due), "{:#?}", result.alerts);
     }
 }
@@ -54,6 +67,7 @@ fn blind_exporter_reports_no_alert_as_clear() {
 fn alert_that_has_expired_while_its_check_was_unknown_is_reported_as_ended() {
     let results =
         watch(&[(30, &fail(healthy(), &["r1"])), (125, &change_all(Cluster::hang)), (2, &healthy())]);
+
     let find = |result: &PollResult| {
         result
             .alerts
@@ -61,16 +75,20 @@ fn alert_that_has_expired_while_its_check_was_unknown_is_reported_as_ended() {
             .find(|it| it.check == "node_failed" && !it.place.node.is_empty())
             .map(|it| it.is_due)
     };
+
     assert_eq!([29, 100, 156].map(|poll| find(&results[poll])), [Some(true), None, Some(false)]);
 }
 
 #[test]
 fn text_about_the_end_is_due_for_over_a_minute_and_outlasts_the_alert() {
-    let (healthy, open) = (healthy(), healthy().setting("m1", "cluster-node-timeout", "500"));
-    let (once, twice) =
-        ([(800, &open), (80, &healthy)], [(800, &open), (8, &healthy), (2, &open), (80, &healthy)]);
+    let open = healthy().setting("m1", "cluster-node-timeout", "500");
+    let healthy = healthy();
+    let once = [(800, &open), (80, &healthy)];
+    let twice = [(800, &open), (8, &healthy), (2, &open), (80, &healthy)];
+
     for phases in [&once[..], &twice] {
         let results = watch(phases);
+
         let alerts = results[results.len() - 80..]
             .iter()
             .flat_map(|result| &result.alerts)
@@ -88,6 +106,7 @@ fn exporter_that_starts_in_an_outage_names_the_shard_alike_if_the_replies_allow_
     let without_ids = change_all(|cluster, name| {
         cluster.refuse(name, CommandId::ShardId, "ERR unknown subcommand 'MYSHARDID'")
     });
+
     for (before, dead) in [
         (&without_ids, &["m1", "r1"][..]),
         (&without_ids, &["m2", "r2"]),
@@ -98,12 +117,14 @@ fn exporter_that_starts_in_an_outage_names_the_shard_alike_if_the_replies_allow_
             let last = watch(&[(polls, before), (10, &fail(before.clone(), dead))]).pop().unwrap();
             last.alerts.into_iter().find(|it| it.check == "slots_uncovered" && it.is_due).unwrap().place
         });
+
         assert_eq!(with_history, without, "{dead:?}");
     }
 }
 
 #[test]
 fn verdict_and_view_tell_an_outage_from_a_blind_or_stale_exporter() {
+    // The cluster, the age of the poll in seconds, and the values of `verdict`, `view_rank` and `nodes_down`.
     for (cluster, age, expected) in [
         (healthy(), 0, [Some(0.0), Some(6.0), Some(0.0)]),
         (healthy(), 60, [Some(3.0), Some(-1.0), None]),
@@ -113,15 +134,13 @@ fn verdict_and_view_tell_an_outage_from_a_blind_or_stale_exporter() {
         (change_all(Cluster::hang), 0, [Some(5.0), Some(0.0), None]),
     ] {
         let samples = scrape(&watch(&[(2, &healthy()), (4, &cluster)])[5], age);
-        assert_eq!(
-            ["verdict", "view_rank", "nodes_down"]
-                .map(|name| samples.find(&format!("rediscluster_{name}"), &[])),
-            expected
-        );
-        assert_eq!(
-            samples.iter().filter(|it| it.0 == "rediscluster_node_name_info").count(),
-            if age == 0 { 6 } else { 0 }
-        );
+
+        let values = ["verdict", "view_rank", "nodes_down"]
+            .map(|name| samples.find(&format!("rediscluster_{name}"), &[]));
+        assert_eq!(values, expected);
+
+        let named_nodes = samples.iter().filter(|it| it.0 == "rediscluster_node_name_info").count();
+        assert_eq!(named_nodes, if age == 0 { 6 } else { 0 });
     }
 }
 
@@ -129,17 +148,17 @@ fn verdict_and_view_tell_an_outage_from_a_blind_or_stale_exporter() {
 fn problems_have_their_text_before_the_alert_is_due_and_causes_come_first() {
     let cluster = fail(healthy().setting("m2", "cluster-node-timeout", "9000"), &["m1", "r1"]);
     let results = watch(&[(2, &healthy()), (30, &cluster)]);
+
     assert!(results[3].alerts.iter().all(|alert| !alert.is_due));
+
     let samples = scrape(&results[3], 0);
     let read = |check, label| samples.label(PROBLEM, &[("check", check)], label);
-    assert!(
-        ["slots_uncovered", "node_failed", "config_drift"].map(|check| read(check, "position")).is_sorted()
-    );
-    assert!(
-        read("slots_uncovered", "headline").contains("10.0.0.1:6379")
-            && !read("slots_uncovered", "first_step").is_empty()
-    );
+    let positions = ["slots_uncovered", "node_failed", "config_drift"].map(|check| read(check, "position"));
+    assert!(positions.is_sorted());
+    assert!(read("slots_uncovered", "headline").contains("10.0.0.1:6379"));
+    assert!(!read("slots_uncovered", "first_step").is_empty());
     assert_eq!(read("node_failed", "first_step"), "Follow the steps of slots_uncovered.");
+
     let find_start = |samples: &Samples| samples.value(PROBLEM, &[("check", "node_failed")]);
     assert_eq!(find_start(&samples), find_start(&scrape(&results[31], 0)));
 }
@@ -150,9 +169,10 @@ fn problem_with_changing_quantities_makes_few_series() {
         (0..360).map(|poll| healthy().info("m1", "connected_clients", &(9000 + poll).to_string())),
     );
     let results = watch(&Vec::from_iter(clusters.iter().map(|cluster| (1, cluster))));
+
     let problems =
         results.iter().flat_map(|result| &result.problems).filter(|it| it.check == "clients_near_limit");
-    // One for each of the first ten minutes.
+    // There is one headline for each of the first ten minutes.
     assert_eq!(BTreeSet::from_iter(problems.map(|it| &it.message.headline)).len(), 10);
 }
 
@@ -160,11 +180,16 @@ fn problem_with_changing_quantities_makes_few_series() {
 fn limits_are_those_of_the_configuration() {
     let mut analyzer = Analyzer::new();
     let limits = &mut analyzer.setup.limits;
-    (limits.replication_lag_bytes, limits.gossip_factor, limits.fragmentation_bytes) = (7, 2.0, 900_000_000);
+    limits.replication_lag_bytes = 7;
+    limits.gossip_factor = 2.0;
+    limits.fragmentation_bytes = 900_000_000;
+
     let samples = scrape(&analyzer.poll(&healthy()).0, 0);
+
     assert_eq!(samples.value("rediscluster_limit", &[("key", "replication_lag_bytes")]), 7.0);
     assert_eq!(samples.sum("rediscluster_node_memory_fragmentation_limit_bytes", &[]), 6.0 * 9e8);
-    let [limit, expected] = ["limit", "expected"]
-        .map(|it| samples.value(&format!("rediscluster_bus_messages_{it}_per_second"), &[]));
+
+    let limit = samples.value("rediscluster_bus_messages_limit_per_second", &[]);
+    let expected = samples.value("rediscluster_bus_messages_expected_per_second", &[]);
     assert_eq!(limit, 2.0 * expected);
 }

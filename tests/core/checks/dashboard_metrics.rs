@@ -42,10 +42,8 @@ fn lag_beyond_both_limits_is_one_finding_of_the_replica() {
     let samples = scrape(&Analyzer::new().poll(&lagging).0, 0);
 
     let checks = list_values(&samples, NODE_FINDING, "check");
-    assert!(
-        checks.contains(&"replication_lag_critical") && !checks.contains(&"replication_lag"),
-        "{checks:?}"
-    );
+    assert!(checks.contains(&"replication_lag_critical"), "{checks:?}");
+    assert!(!checks.contains(&"replication_lag"), "{checks:?}");
 }
 
 #[test]
@@ -53,7 +51,8 @@ fn first_step_has_its_commands_without_backticks() {
     let samples = scrape_fault(&healthy().info("m1", "connected_clients", "9500"));
 
     let steps = list_values(&samples, PROBLEM, "first_step").concat();
-    assert!(steps.contains("redis-cli") && !steps.contains('`'), "{steps}");
+    assert!(steps.contains("redis-cli"), "{steps}");
+    assert!(!steps.contains('`'), "{steps}");
 }
 
 #[test]

@@ -18,13 +18,18 @@ const MB: u64 = 1_000_000;
 
 /// Polls once a minute, and returns the last result. `change` makes the cluster of a minute.
 fn watch(minutes: u64, change: impl Fn(Cluster, u64) -> Cluster) -> CheckedPoll {
-    let (mut analyzer, mut cluster) = (Analyzer::new(), Cluster::healthy(2, 1));
+    let mut analyzer = Analyzer::new();
+    let mut cluster = Cluster::healthy(2, 1);
     for name in cluster.names() {
         cluster =
             cluster.info(&name, "maxmemory", "1000000000").info(&name, "maxmemory_policy", "noeviction");
     }
+
     let mut poll = |at| analyzer.poll(&change(cluster.clone().later(Duration::from_secs(60 * at)), at));
-    (0..minutes).for_each(|at| drop(poll(at)));
+    for at in 0..minutes {
+        poll(at);
+    }
+
     let checked = poll(minutes);
     checked.firing();
     checked
@@ -48,14 +53,18 @@ fn assert_summary(checked: &CheckedPoll, code: &str, part: &str) {
 fn memory_forecast_names_limit_time_and_cause() {
     let keys = |at| format!("keys={},expires=0,avg_ttl=0", 6000 + 50 * at);
     let checked = watch(30, |cluster, at| set(leak(cluster, at), "db0", keys(at)));
+
     assert_eq!(
         checked.finding(HOURS).summary,
         "Memory of 10.0.0.1:6379 full in about 50 min: 752.0 MB of 1.0 GB (maxmemory). \
          Growth: 300.0 MB an hour, from more keys, in this shard only."
     );
+
     let metrics = samples(&Arc::new(checked.0));
     assert_eq!(metrics.value("rediscluster_node_full_in_seconds", &[("resource", "memory")]), 3000.0);
+
     assert_summary(&watch(30, leak), HOURS, "larger values");
+
     let both =
         watch(30, |cluster, at| leak(cluster, at).info("m2", "used_memory", &(5 * at * MB).to_string()));
     assert_summary(&both, HOURS, "larger values.");
@@ -65,6 +74,7 @@ fn memory_forecast_names_limit_time_and_cause() {
 fn growing_load_is_forecast_and_never_urgent() {
     let seconds = |at: u64| (0..=at).map(|minute| 60.0 * (0.5 + 0.008 * minute as f64)).sum::<f64>();
     let checked = watch(31, |cluster, at| set(cluster, "used_cpu_user_main_thread", seconds(at)));
+
     assert_summary(&checked, DAYS, "Main thread of 10.0.0.1:6379 saturated in about");
     assert_summary(
         &checked,
@@ -80,17 +90,21 @@ fn forecast_names_the_buffer_that_grows_and_not_the_largest() {
         ("mem_clients_normal", "from buffers of clients", "Close the connections"),
         ("mem_cluster_links", "from buffers of the cluster bus", "Limit the send buffer"),
     ];
+
     for (field, cause, step) in cases {
         let checked = watch(30, |cluster, at| {
             set(set(leak(cluster, at), "mem_replication_backlog", 300 * MB), field, 4 * at * MB)
         });
+
         assert_summary(&checked, HOURS, cause);
         assert!(checked.shown_steps(HOURS)[0].starts_with(step), "{:?}", checked.shown_steps(HOURS));
     }
+
     let host = watch(30, |cluster, at| {
         let unlimited = cluster.info("m1", "maxmemory", "0").info("m1", "total_system_memory", "1000000000");
         set(set(unlimited, "used_memory_rss", (602 + 5 * at) * MB), "mem_clients_slaves", 5 * at * MB)
     });
+
     assert_summary(&host, HOURS, "from buffers for replicas");
     assert_eq!(host.finding(HOURS).situation, "replica_buffers");
 }
@@ -100,6 +114,7 @@ fn forecast_names_big_keys_and_finds_them() {
     let checked = watch(30, |cluster, at| {
         set(set(leak(cluster, at), "used_memory_dataset", (600 + 5 * at) * MB), "db0", "keys=3,expires=0")
     });
+
     assert_summary(&checked, HOURS, "Big keys fill it: 3 keys take 750.0 MB.");
     checked.assert_steps(HOURS, &["Stop the application", "Find the largest keys"]);
 }
@@ -109,6 +124,7 @@ fn one_node_can_have_two_forecasts() {
     let checked = watch(30, |cluster, at| {
         leak(cluster, at).info("m1", "connected_clients", &(7000 + 50 * at).to_string())
     });
+
     assert!(checked.findings(HOURS)[0].summary.starts_with("Connections"), "the earliest comes first");
     assert_eq!(samples(&Arc::new(checked.0)).all("rediscluster_node_full_in_seconds", &[]).count(), 2);
 }
@@ -132,8 +148,10 @@ fn growth_that_fills_nothing_has_no_forecast() {
             watch(32, |cluster, at| set(leak(cluster, at), "maxmemory", (1 + at / 32) * 1000 * MB)),
         ),
     ];
+
     for (what, checked) in cases {
-        assert!(checked.is_clear(HOURS) && checked.is_clear(DAYS), "{what}");
+        assert!(checked.is_clear(HOURS), "{what}");
+        assert!(checked.is_clear(DAYS), "{what}");
     }
 }
 
@@ -166,11 +184,13 @@ fn connections_hosts_and_certificates_are_urgent_too() {
     let clients =
         watch(30, |cluster, at| cluster.info("r2", "connected_clients", &(6000 + 50 * at).to_string()));
     assert_summary(&clients, HOURS, "of 10000 (maxclients). Growth: 3000 an hour, from more clients.");
+
     let host = watch(30, |cluster, at| {
         let unlimited = cluster.info("m1", "maxmemory", "0").info("m1", "total_system_memory", "1000000000");
         set(unlimited, "used_memory_rss", (602 + 5 * at) * MB)
     });
     assert_summary(&host, HOURS, "Memory of the host of 10.0.0.1:6379 full in about 50 min");
+
     let ends =
         |seconds| analyze(&Cluster::healthy(3, 0).info("m1", "tls_server_cert_expires_in_seconds", seconds));
     assert_eq!(ends("18000").firing_of(&[HOURS]), [HOURS]);
@@ -183,6 +203,7 @@ fn growing_writes_outgrow_the_backlog() {
         let cluster = set(set(cluster, "used_memory", 400 * MB), "repl_backlog_size", 100 * MB);
         cluster.offset("m1", (50 * at + at * (at + 1) / 2) * MB)
     });
+
     assert_summary(&checked, DAYS, "Backlog of 10.0.0.1:6379 too small in about");
     assert!(checked.is_clear(HOURS));
 }
@@ -201,7 +222,11 @@ fn after_sync(limits: &str, settings: &[(&str, &str, &str)]) -> CheckedPoll {
             );
             cluster = cluster.setting(node, "client-output-buffer-limit", &format!("slave {limits}"));
         }
-        settings.iter().fold(cluster, |cluster, (node, name, value)| cluster.setting(node, name, value))
+
+        for (node, name, value) in settings {
+            cluster = cluster.setting(node, name, value);
+        }
+        cluster
     })
 }
 
@@ -211,6 +236,7 @@ fn next_full_sync_fails_if_its_writes_exceed_the_buffer() {
         after_sync("256000000 0 0", &[]).finding(DAYS).summary,
         "The next full sync of 10.0.0.1:6379 will fail. It takes 6 min at 2.0 MB/s of writes, and the buffer holds 256.0 MB."
     );
+
     assert_summary(&after_sync("0 500000000 60", &[]), DAYS, "holds 600.0 MB");
     assert!(after_sync("800000000 610000000 60", &[]).is_clear(DAYS));
 }
@@ -218,13 +244,16 @@ fn next_full_sync_fails_if_its_writes_exceed_the_buffer() {
 #[test]
 fn buffer_of_the_replica_counts_only_if_the_sync_has_a_second_channel() {
     for name in ["dual-channel-replication-enabled", "repl-rdb-channel"] {
-        let (primary, replica) = (("m1", name, "yes"), ("r1", name, "yes"));
+        let primary = ("m1", name, "yes");
+        let replica = ("r1", name, "yes");
         assert!(after_sync("400000000 0 0", &[primary, replica]).is_clear(DAYS), "{name}");
+
         let with_file = [primary, replica, ("m1", "repl-diskless-sync", "no")];
         for settings in [&[][..], &[primary], &[replica], &with_file] {
             assert_summary(&after_sync("400000000 0 0", settings), DAYS, "holds 400.0 MB");
         }
     }
+
     let small = ("r1", "replica-full-sync-buffer-limit", "100000000");
     let settings = [("m1", "repl-rdb-channel", "yes"), ("r1", "repl-rdb-channel", "yes"), small];
     assert_summary(&after_sync("400000000 0 0", &settings), DAYS, "holds 500.0 MB");
@@ -232,14 +261,18 @@ fn buffer_of_the_replica_counts_only_if_the_sync_has_a_second_channel() {
 
 #[test]
 fn growth_over_days_is_forecast_with_polls_further_apart_than_samples() {
-    let (mut series, mut trend) = (UsageSeries::default(), None);
+    let mut series = UsageSeries::default();
+    let mut trend = None;
+
     for minute in 0..=4 * 1440 {
         let used = (minute % 5 == 0).then_some(0.6 + 0.05 * f64::from(minute) / 1440.0);
         series.add(used);
-        trend = used.and_then(|_| series.forecast(1.0));
+        trend = if used.is_some() { series.forecast(1.0) } else { None };
     }
+
     let trend = trend.expect("a forecast");
-    assert!((3.9..4.1).contains(&(trend.seconds_left / 86_400.0)) && !trend.is_urgent, "{trend:?}");
+    assert!((3.9..4.1).contains(&(trend.seconds_left / 86_400.0)), "{trend:?}");
+    assert!(!trend.is_urgent, "{trend:?}");
 }
 
 /// `BACKTEST=full` runs all seeds of the document, and compares its table.
@@ -247,20 +280,33 @@ fn growth_over_days_is_forecast_with_polls_further_apart_than_samples() {
 fn backtest_warns_of_most_limits_and_is_rarely_wrong() {
     let is_full = std::env::var("BACKTEST").is_ok_and(|form| form == "full");
     let hold = |code| CHECKS.iter().find(|check| check.code == code).unwrap().hold.as_secs() as usize / 60;
-    let scores = backtest::run_all(1000..if is_full { 1200 } else { 1003 }, [HOURS, DAYS].map(hold));
+    let seeds = if is_full { 1000..1200 } else { 1000..1003 };
+
+    let scores = backtest::run_all(seeds, [HOURS, DAYS].map(hold));
+
     let table: String = scores.iter().map(backtest::Score::to_row).collect();
     let sum = |count: fn(&backtest::Score) -> usize| scores.iter().map(count).sum::<usize>();
-    assert!(sum(|it| it.leads.len()) * 4 > sum(|it| it.full) * 3, "{table}");
-    assert!(sum(|it| it.right.iter().sum()) > sum(|it| it.wrong.iter().sum()) * 4, "{table}");
-    assert!(!is_full || include_str!("../../../docs/development/results.md").contains(&table), "{table}");
+    let warned = sum(|it| it.leads.len());
+    let full = sum(|it| it.full);
+    assert!(warned * 4 > full * 3, "{table}");
+
+    let right = sum(|it| it.right.iter().sum());
+    let wrong = sum(|it| it.wrong.iter().sum());
+    assert!(right > wrong * 4, "{table}");
+
+    if is_full {
+        assert!(include_str!("../../../docs/development/results.md").contains(&table), "{table}");
+    }
 }
 
 #[test]
 fn only_the_check_of_the_same_resource_explains_a_forecast() {
     let crowded = watch(30, |cluster, at| leak(cluster, at).info("m1", "connected_clients", "9500"));
+
     assert!(crowded.firing().contains(&"clients_near_limit"));
     crowded.assert_steps(HOURS, &["Stop the application that fills"]);
     crowded.assert_steps(DAYS, &["See full_within_hours"]);
+
     let nearly_full = watch(45, leak);
     nearly_full.assert_steps(HOURS, &["See memory_exhaustion"]);
 }

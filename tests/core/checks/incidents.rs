@@ -26,7 +26,7 @@ struct Shop {
 }
 
 impl Shop {
-    /// It has been healthy for 100 seconds.
+    /// Returns a shop that has been healthy for 100 seconds.
     fn open() -> Self {
         let traffic = Traffic::with_past(&[]);
         let mut shop = Self { healthy: traffic.cluster.clone(), traffic };
@@ -86,8 +86,9 @@ pub(super) fn find_only_incident(checked: &CheckedPoll) -> Json {
 
 /// A time in JSON as the seconds since the beginning of the scenario.
 fn to_seconds(time: &Json) -> f64 {
-    ((time.as_f64().unwrap_or_else(|| panic!("{time} is no time")) - START.0 as f64 / 1e6) * 10.0).round()
-        / 10.0
+    let timestamp = time.as_f64().unwrap_or_else(|| panic!("{time} is no time"));
+    let seconds = timestamp - START.0 as f64 / 1e6;
+    (seconds * 10.0).round() / 10.0
 }
 
 /// The kind and the check of each line of a list of events.

@@ -41,17 +41,21 @@ fn codes(answer: &StopAnswer) -> Vec<&'static str> {
 #[test]
 fn replica_may_be_stopped_and_the_answer_names_the_risk() {
     let answer = ask(&healthy(), &["r1"]);
+
     assert_eq!(answer.verdict(), Answer::Yes);
     let risk = &answer.risks[0];
     assert_eq!(risk.code, "no_failover_candidate");
     assert!(risk.content.summary.contains("do not stop 10.0.0.1:6379"), "{}", risk.content.summary);
+
     // With a second replica there is no risk.
     let answer = ask(&Cluster::healthy(3, 2), &["r1_1"]);
-    assert_eq!((answer.verdict(), answer.risks.len()), (Answer::Yes, 0));
+    assert_eq!(answer.verdict(), Answer::Yes);
+    assert_eq!(answer.risks.len(), 0);
 }
 
 #[test]
 fn long_sync_delay_in_the_shard_is_a_risk() {
+    // The node with the delay, the node to stop, and whether the delay is a risk.
     for (delayed, stopped, is_risk) in [("m1", "r1", true), ("r1", "m1", true), ("m2", "r1", false)] {
         let answer = ask(&healthy().setting(delayed, "repl-diskless-sync-delay", "86400"), &[stopped]);
         assert_eq!(answer.risks.iter().any(|risk| risk.code == "syncs_held_back"), is_risk, "{delayed}");
@@ -62,22 +66,29 @@ fn long_sync_delay_in_the_shard_is_a_risk() {
 #[test]
 fn primary_may_be_stopped_after_a_handover() {
     let answer = ask(&healthy(), &["m1"]);
-    assert_eq!((answer.verdict(), codes(&answer)), (Answer::No, vec!["failover_needed"]));
+
+    assert_eq!(answer.verdict(), Answer::No);
+    assert_eq!(codes(&answer), vec!["failover_needed"]);
+
     let [handover] = &answer.handovers[..] else { panic!("{answer:#?}") };
     // Installed copies of `wait-ok-to-stop` match the words from `redis-cli` on.
     assert_eq!(handover.command, "timeout 5 redis-cli -h 10.0.0.4 -p 6379 CLUSTER FAILOVER");
+
     let wait = &handover.wait_command;
-    assert!(
-        wait.starts_with("timeout ") && wait.contains("role:slave") && wait.ends_with("-h 10.0.0.1 -p 6379"),
-        "{wait}"
-    );
+    assert!(wait.starts_with("timeout "), "{wait}");
+    assert!(wait.contains("role:slave"), "{wait}");
+    assert!(wait.ends_with("-h 10.0.0.1 -p 6379"), "{wait}");
+
     assert_eq!(ask(&healthy().promote("r1"), &["m1"]).verdict(), Answer::Yes);
 }
 
 #[test]
 fn whole_shard_must_not_be_stopped() {
     let answer = ask(&healthy(), &["m1", "r1"]);
-    assert_eq!((codes(&answer), answer.handovers.len()), (vec!["owner_lost"], 0));
+
+    assert_eq!(codes(&answer), vec!["owner_lost"]);
+    assert_eq!(answer.handovers.len(), 0);
+
     let content = &answer.reasons[0].content;
     assert!(content.summary.contains("0-5460"), "{}", content.summary);
     assert_eq!(evidence(content, "whole_cluster_refuses_commands"), "yes");
@@ -93,9 +104,11 @@ fn replica_that_could_not_take_over_is_named_with_the_reason() {
         (healthy().hide("r1"), "does not reply", false),
     ] {
         let answer = ask(&cluster, &["m1"]);
+
         assert_eq!(codes(&answer), ["owner_lost"], "{why}");
         let replicas = evidence(&answer.reasons[0].content, "replicas");
-        assert!(replicas.starts_with("10.0.0.4:6379: ") && replicas.contains(why), "{replicas}");
+        assert!(replicas.starts_with("10.0.0.4:6379: "), "{replicas}");
+        assert!(replicas.contains(why), "{replicas}");
         assert_eq!(!answer.handovers.is_empty(), can_hand_over, "{why}");
     }
 }
@@ -103,16 +116,22 @@ fn replica_that_could_not_take_over_is_named_with_the_reason() {
 #[test]
 fn replica_that_is_far_behind_gets_no_handover() {
     let behind = healthy().offset("m1", 50_000_000).offset("r1", 20_000_000);
+
     let answer = ask(&behind, &["m1"]);
-    assert_eq!((codes(&answer), answer.handovers.len()), (vec!["failover_needed"], 0));
+
+    assert_eq!(codes(&answer), vec!["failover_needed"]);
+    assert_eq!(answer.handovers.len(), 0);
     assert_eq!(evidence(&answer.reasons[0].content, "writes_not_replicated"), "30.0 MB");
 }
 
 #[test]
 fn replica_that_fell_back_to_sync_gets_no_handover() {
     let cluster = healthy().info("m1", "slave0", "ip=10.0.0.4,port=6379,state=online,offset=0,lag=13");
+
     let answer = ask(&cluster, &["m1"]);
-    assert_eq!((codes(&answer), answer.handovers.len()), (vec!["failover_needed"], 0));
+
+    assert_eq!(codes(&answer), vec!["failover_needed"]);
+    assert_eq!(answer.handovers.len(), 0);
 }
 
 #[test]
@@ -125,12 +144,16 @@ fn majority_of_the_voting_primaries_must_remain() {
 #[test]
 fn end_of_a_slot_migration_must_not_be_stopped() {
     let moving = healthy().open_slot(42, "m1", "m2");
+
     for (node, has_reason) in [("m1", true), ("m2", true), ("m3", false), ("r1", false)] {
         let answer = ask(&moving, &[node]);
         assert_eq!(codes(&answer).contains(&"migration_open"), has_reason, "{node}");
         // A handover would leave the slot open.
-        assert!(!has_reason || answer.handovers.is_empty(), "{node}");
+        if has_reason {
+            assert!(answer.handovers.is_empty(), "{node}");
+        }
     }
+
     let atomic = healthy().server(Server::Valkey9).atomic("m1", "m2", 0..=99, "in-progress");
     assert!(codes(&ask(&atomic, &["m2"])).contains(&"migration_open"));
 }
@@ -140,6 +163,7 @@ fn writes_would_be_refused_with_too_few_replicas() {
     let strict = healthy().setting("m1", "min-replicas-to-write", "1");
     assert_eq!(codes(&ask(&strict, &["r1"])), ["writes_refused"]);
     assert_eq!(codes(&ask(&strict, &["r2"])), [""; 0]);
+
     let unchecked = strict.setting("m1", "min-replicas-max-lag", "0");
     assert_eq!(codes(&ask(&unchecked, &["r1"])), [""; 0], "0 disables it");
 }
@@ -149,6 +173,7 @@ fn last_failover_candidate_of_a_flagged_primary_must_not_be_stopped() {
     let flagged = healthy().seen_from("m2", "m1", FailureFlag::Pfail);
     assert_eq!(codes(&ask(&flagged, &["r1"])), ["last_candidate"]);
     assert_eq!(ask(&flagged, &["r2"]).verdict(), Answer::Yes);
+
     // This exporter alone gets no reply from the primary.
     let hidden = healthy().hide("m1");
     assert_eq!(ask(&hidden, &["r1"]).verdict(), Answer::CannotTell);
@@ -161,6 +186,7 @@ fn nothing_may_be_stopped_while_slots_have_no_owner() {
     for node in ["m1", "r1", "r2"] {
         assert!(codes(&ask(&failing, &[node])).contains(&"slots_uncovered"), "{node}");
     }
+
     // After the failover the dead node does no harm any more, and may be removed.
     let after = failing.promote("r2");
     for (node, verdict) in [("m2", Answer::Yes), ("r1", Answer::Yes), ("r2", Answer::No)] {
@@ -184,30 +210,32 @@ fn answer_is_unknown_without_a_majority_or_with_an_old_poll() {
     let result = analyze(&healthy()).0;
     let later = result.view.polled_at.plus(Duration::from_secs(60));
     let answer = ok_to_stop::answer(Some(&result), &names(&["10.0.0.4"], &[]), later).unwrap();
-    assert_eq!(
-        (answer.verdict(), answer.unknown),
-        (Answer::CannotTell, vec!["the last poll is too long ago".to_owned()])
-    );
+    assert_eq!(answer.verdict(), Answer::CannotTell);
+    assert_eq!(answer.unknown, vec!["the last poll is too long ago".to_owned()]);
+
     let answer = ok_to_stop::answer(None, &names(&["10.0.0.4"], &[]), later).unwrap();
     assert_eq!(answer.verdict(), Answer::CannotTell);
 }
 
 #[test]
 fn answer_is_unknown_while_the_voting_primaries_report_different_owners() {
-    let moved = ["m1", "m2", "m3"].into_iter().zip([10, 20, 30]);
-    let differing = moved.fold(healthy(), |cluster, (viewer, slot)| {
-        cluster.told(viewer, "m1", |row| row.slots.insert_range(5461, 5461 + slot))
-    });
+    let mut differing = healthy();
+    for (viewer, slot) in [("m1", 10), ("m2", 20), ("m3", 30)] {
+        differing = differing.told(viewer, "m1", |row| row.slots.insert_range(5461, 5461 + slot));
+    }
+
     assert_eq!(ask(&differing, &["r3"]).verdict(), Answer::CannotTell);
 }
 
 #[test]
 fn finds_nodes_by_address_host_id_pod_name_and_zone() {
-    let cluster = ["m1", "r2"].into_iter().fold(healthy().server(Server::Valkey9), |cluster, name| {
-        cluster.info(name, "availability_zone", "eu-1a")
-    });
-    let cluster = cluster.hostname("m2", "redis-1.redis.shop.svc.cluster.local");
+    let cluster = healthy()
+        .server(Server::Valkey9)
+        .info("m1", "availability_zone", "eu-1a")
+        .info("r2", "availability_zone", "eu-1a")
+        .hostname("m2", "redis-1.redis.shop.svc.cluster.local");
     let result = analyze(&cluster).0;
+
     let found = |names: &NodeNames| {
         let Selection { members, unknown } = select_nodes(&result.view, names);
         let labels: Vec<String> =
@@ -215,6 +243,7 @@ fn finds_nodes_by_address_host_id_pod_name_and_zone() {
         (labels.join(" "), unknown.join(" "))
     };
     let id = cluster.id("m2").to_string();
+
     for (name, label) in [
         ("10.0.0.1:6379", "10.0.0.1:6379"),
         ("10.0.0.1", "10.0.0.1:6379"),
@@ -224,6 +253,7 @@ fn finds_nodes_by_address_host_id_pod_name_and_zone() {
     ] {
         assert_eq!(found(&names(&[name], &[])), (label.to_owned(), String::new()), "{name}");
     }
+
     assert_eq!(found(&names(&[], &["eu-1a"])).0, "10.0.0.1:6379 10.0.0.5:6379");
     for name in ["10.0.0.1:7000", "10", "redis", ""] {
         assert_eq!(found(&names(&[name], &["eu-1b"])), (String::new(), format!("node {name} zone eu-1b")));
@@ -242,6 +272,7 @@ fn restart_plan_begins_with_replicas_and_hands_primaries_over() {
     let result = analyze(&healthy()).0;
     let plan = plan_restart(&result, &[0, 1, 2, 3, 4, 5]);
     let text = restart_plan::render_text("orders", &plan);
+
     let headings: Vec<&str> =
         text.lines().filter(|line| !line.starts_with(' ') && !line.is_empty()).collect();
     assert_eq!(
@@ -255,10 +286,15 @@ fn restart_plan_begins_with_replicas_and_hands_primaries_over() {
             "5. Restart 10.0.0.1:6379, 10.0.0.2:6379, 10.0.0.3:6379, also at the same time",
         ]
     );
+
     let wait = "grep master_link_status:up; do sleep 1; done' - redis-cli -h 10.0.0.4 -p 6379";
-    assert!(text.contains(wait) && text.contains("grep ^run_id | grep -qv "), "{text}");
-    let mut commands = text.lines().filter_map(|line| line.strip_prefix("   $ "));
-    assert!(commands.all(|line| line.starts_with("timeout ")), "{text}");
+    assert!(text.contains(wait), "{text}");
+    assert!(text.contains("grep ^run_id | grep -qv "), "{text}");
+
+    let commands = Vec::from_iter(text.lines().filter_map(|line| line.strip_prefix("   $ ")));
+    assert!(!commands.is_empty(), "{text}");
+    assert!(commands.iter().all(|line| line.starts_with("timeout ")), "{text}");
+
     assert_eq!(restart_plan::render_json("orders", &plan)["steps"][1]["action"], "hand_over");
 }
 
@@ -266,8 +302,10 @@ fn restart_plan_begins_with_replicas_and_hands_primaries_over() {
 fn restart_plan_has_the_older_servers_only() {
     let mixed = healthy().info("m1", "redis_version", "7.2.10").info("r1", "redis_version", "7.2.10");
     let result = analyze(&mixed).0;
+
     let plan = plan_restart_below(&result, &[0, 1, 2, 3, 4, 5], &"7.2.10".parse().unwrap());
     let text = restart_plan::render_text("orders", &plan);
+
     assert!(text.starts_with("orders: 4 nodes can be restarted"), "{text}");
     assert!(!text.contains("10.0.0.1:6379"), "{text}");
 }
@@ -276,7 +314,10 @@ fn restart_plan_has_the_older_servers_only() {
 fn restart_plan_names_what_cannot_be_restarted() {
     let result = analyze(&Cluster::healthy(3, 0)).0;
     let plan = plan_restart(&result, &[0]);
-    assert_eq!((plan.steps.len(), plan.verdict()), (0, Answer::No));
+
+    assert_eq!(plan.steps.len(), 0);
+    assert_eq!(plan.verdict(), Answer::No);
+
     let text = restart_plan::render_text("orders", &plan);
     assert!(text.contains("no: stop 10.0.0.1:6379 in orders\n\nowner_lost\n"), "{text}");
 }
@@ -291,7 +332,10 @@ fn hung_primary_is_no_owner_to_rely_on() {
 #[test]
 fn commands_exit_with_the_answer() {
     let served = Served::start(healthy());
-    let (seed, primary, replica) = (served.seed("m1"), served.label("m1"), served.label("r1"));
+    let seed = served.seed("m1");
+    let primary = served.label("m1");
+    let replica = served.label("r1");
+
     // A wrong command line has another exit code than the answers.
     for (arguments, code, text) in [
         (vec!["ok-to-stop", &replica, "--seed", &seed], Some(0), "yes: stop"),
@@ -307,9 +351,12 @@ fn commands_exit_with_the_answer() {
     ] {
         let program = env!("CARGO_BIN_EXE_redis-cluster-exporter");
         let output = Command::new(program).env_clear().args(&arguments).output().unwrap();
+
         let found = output.status.code().filter(|code| [0, 1, 3].contains(code));
         let printed = [output.stdout, output.stderr].concat();
         let printed = String::from_utf8_lossy(&printed);
-        assert_eq!((found, printed.contains(text)), (code, true), "{arguments:?}: {printed}");
+
+        assert_eq!(found, code, "{arguments:?}: {printed}");
+        assert!(printed.contains(text), "{arguments:?}: {printed}");
     }
 }

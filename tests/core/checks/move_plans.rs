@@ -18,11 +18,12 @@ fn stat(slot: u16, cpu_micros: Option<u64>) -> SlotStat {
     SlotStat { slot, keys: 1, cpu_micros, network_bytes: None, memory_bytes: None }
 }
 
-/// Two polls, between which the first primary gets this many commands. It also has most memory.
+/// Makes two polls, between which the first primary gets `commands` commands. That primary also has most memory.
 fn poll(analyzer: &mut Analyzer, commands: u64) -> CheckedPoll {
     let cluster =
         Cluster::healthy(3, 0).server(Server::Valkey9).info("m1", "used_memory_dataset", "90000000");
     analyzer.poll(&cluster.clone().info("m1", "total_commands_processed", "0"));
+
     let busy = cluster.info("m1", "total_commands_processed", &commands.to_string());
     analyzer.poll(&busy.later(Duration::from_secs(5)))
 }
@@ -38,6 +39,7 @@ fn plan(by: Measure, commands: u64, cpu_micros: fn(u16) -> Option<u64>) -> MoveP
 fn plan_with_readings(by: Measure, commands: u64, read: impl Fn(u16, u64) -> SlotStat) -> MovePlan {
     let mut analyzer = Analyzer::new();
     let result = poll(&mut analyzer, commands).0;
+
     let mut readings = vec![BTreeMap::new(); 6];
     for (number, reading) in (0..).zip(&mut readings) {
         for owner in result.view.owners() {
@@ -45,9 +47,13 @@ fn plan_with_readings(by: Measure, commands: u64, read: impl Fn(u16, u64) -> Slo
             reading.insert(owner.target.clone().unwrap(), stats.collect());
         }
     }
-    let (first, last) = (readings.remove(0), readings.pop().unwrap());
+    let first = readings.remove(0);
+    let last = readings.pop().unwrap();
     let statistics = SlotStatistics { first, last, between: readings };
-    let (previous, limits, expect) = (PreviousPoll::default(), Default::default(), Default::default());
+
+    let previous = PreviousPoll::default();
+    let limits = Default::default();
+    let expect = Default::default();
     let context =
         Context::new(&result.view, &previous, &result.history, &limits, &expect, result.interval, &[]);
     plan_moves(&context, &statistics, Goal::Even(by)).unwrap()
@@ -56,6 +62,7 @@ fn plan_with_readings(by: Measure, commands: u64, read: impl Fn(u16, u64) -> Slo
 #[test]
 fn commands_of_a_plan_end_and_prove_their_move() {
     let plan = plan(Measure::Commands, 50_000, |_| None);
+
     assert!(!plan.commands.is_empty());
     for commands in &plan.commands {
         assert!(commands.iter().all(|line| line.starts_with("timeout ")), "{commands:#?}");
@@ -67,27 +74,34 @@ fn commands_of_a_plan_end_and_prove_their_move() {
 fn plan_without_measurements_states_its_assumption_and_promises_nothing() {
     for by in [Measure::Commands, Measure::Memory] {
         let plan = plan(by, 50_000, |_| None);
-        let (text, json) = (render_text("c", &plan), render_json("c", &plan));
+        let text = render_text("c", &plan);
+        let json = render_json("c", &plan);
+
         let lines: Vec<&str> = text.lines().collect();
-        assert!(
-            lines[0].contains("assumes an even load") && lines[0].contains("promises no result"),
-            "{text}"
-        );
+        assert!(lines[0].contains("assumes an even load"), "{text}");
+        assert!(lines[0].contains("promises no result"), "{text}");
         assert!(lines[1].contains("cluster-slot-stats-enabled"), "{text}");
         assert_eq!(lines[4].matches("-> ?").count(), 2, "memory and commands: {text}");
-        assert_eq!((&json["assumes_even_load"], &json["reached"]), (&json!(true), &json!(false)));
+
+        assert_eq!(json["assumes_even_load"], json!(true));
+        assert_eq!(json["reached"], json!(false));
         assert_eq!(json["unmeasured"], json!(["memory", "commands"]));
         assert!(json["how_to_measure"].as_str().unwrap().contains("cluster-slot-stats-enabled"));
-        assert!(!plan.batches.is_empty() && json["nodes"][0]["after"]["memory_bytes"].is_u64());
+
+        assert!(!plan.batches.is_empty());
+        assert!(json["nodes"][0]["after"]["memory_bytes"].is_u64());
     }
 }
 
 #[test]
 fn plan_with_measurements_promises_its_goal() {
     let plan = plan(Measure::Commands, 500_000, |slot| Some(u64::from(slot < 300)));
-    let (text, json) = (render_text("c", &plan), render_json("c", &plan));
+    let text = render_text("c", &plan);
+    let json = render_json("c", &plan);
+
     assert!(text.starts_with("c: rebalance by commands\n"), "{text}");
-    assert_eq!((&json["assumes_even_load"], &json["reached"]), (&json!(false), &json!(true)));
+    assert_eq!(json["assumes_even_load"], json!(false));
+    assert_eq!(json["reached"], json!(true));
     assert_eq!(plan.moved().slots, 200.0);
 }
 
@@ -95,18 +109,18 @@ fn plan_with_measurements_promises_its_goal() {
 fn nothing_moves_for_one_hot_slot() {
     let plan = plan(Measure::Commands, 50_000, |slot| Some(if slot == 3300 { 1_000_000 } else { 1 }));
     let text = render_text("c", &plan);
-    assert!(text.contains("No slot moves.") && text.contains("slot 3300 of 10.0.0.1:6379"), "{text}");
+
+    assert!(text.contains("No slot moves."), "{text}");
+    assert!(text.contains("slot 3300 of 10.0.0.1:6379"), "{text}");
     assert_eq!(render_json("c", &plan)["reached"], false);
 }
 
 #[test]
 fn slots_that_got_one_command_by_chance_are_no_busy_ones() {
     let plan = plan(Measure::Commands, 550, |slot| Some(u64::from(slot < 5461 && slot % 10 == 0)));
-    assert!(
-        plan.moved().slots > 3500.0,
-        "two thirds of the load need two thirds of the slots: {:?}",
-        plan.moved()
-    );
+
+    let moved = plan.moved();
+    assert!(moved.slots > 3500.0, "two thirds of the load need two thirds of the slots: {moved:?}");
 }
 
 #[test]
@@ -115,6 +129,7 @@ fn one_stall_of_the_server_makes_no_hot_slot() {
         let stall = if slot == 7 && reading >= 3 { 40_000 } else { 0 };
         stat(slot, Some(u64::from(slot < 300) * 100 * reading + stall))
     });
+
     assert_eq!(plan.obstacle, None);
     assert!((198.0..=202.0).contains(&plan.moved().slots), "{:?}", plan.moved());
 }
@@ -128,6 +143,7 @@ fn traffic_decides_on_a_nearly_idle_node_unless_one_slot_takes_most_time() {
             SlotStat { network_bytes: Some(count * 1000), ..stat(slot, Some(count * micros)) }
         })
     };
+
     assert_eq!(plan(700).moved().slots, 20.0);
     assert!(plan(7000).obstacle.unwrap().contains("slot 0 of"));
 }
@@ -139,18 +155,22 @@ fn commands_that_belong_to_no_slot_are_not_measured() {
 
 #[test]
 fn hot_shard_gets_a_plan_only_if_its_slots_are_measured() {
+    // Returns whether the steps enable the statistics of slots, and whether they recommend a plan.
     let steps = |stats: Option<SlotStat>| {
         let mut analyzer = Analyzer::new();
         let stats = stats.map(|stat| vec![stat]).ok_or(CommandError::NotQueried);
         analyzer.add_to_snapshot = Some(Box::new(move |snapshot| snapshot.slot_stats = stats.clone()));
+
         let checked = poll(&mut analyzer, 50_000);
         checked.firing();
+
         let commands = commands(&checked, "load_imbalanced").join("\n");
         (
             commands.contains("SET cluster-slot-stats-enabled"),
             commands.contains("plan rebalance --by commands"),
         )
     };
+
     assert_eq!(steps(None), (false, false));
     assert_eq!(steps(Some(stat(1, None))), (true, false));
     assert_eq!(steps(Some(stat(1, Some(5)))), (false, true));

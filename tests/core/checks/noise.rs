@@ -12,8 +12,15 @@ impl Noise {
         (mixed ^ (mixed >> 31)) as f64 / u64::MAX as f64
     }
 
-    /// In how many of so many trials something with this probability happens.
+    /// Counts in how many of `trials` trials an event with this probability happens.
     pub(super) fn count(&mut self, trials: u64, probability: f64) -> u64 {
-        (0..trials).filter(|_| self.draw() < probability).count() as u64
+        let mut hits = 0;
+        for _ in 0..trials {
+            let drawn = self.draw();
+            if drawn < probability {
+                hits += 1;
+            }
+        }
+        hits
     }
 }

@@ -15,6 +15,7 @@ fn find_first_alerts(
     cluster_at: impl Fn(u64) -> Cluster,
 ) -> BTreeMap<&'static str, u64> {
     analyzer.setup.interval = Duration::from_secs(10);
+
     let mut first = BTreeMap::new();
     for second in (0..=360).step_by(10) {
         let cluster = cluster_at(second).later(Duration::from_secs(second));
@@ -36,6 +37,7 @@ fn stop_replica(second: u64) -> Cluster {
     if second == 0 {
         return healthy();
     }
+
     let line = format!("ip=10.0.0.4,port=6379,state=online,offset=1000000,lag={second}");
     healthy().offset("m1", 31_000_000).hang("r1").info("m1", "slave0", &line)
 }
@@ -50,6 +52,7 @@ fn stopped_replica_has_only_the_alert_about_its_lag() {
 fn stopped_replica_is_unreachable_if_its_lag_has_no_alert_soon() {
     let disabled = CheckSettings { enabled: Some(false), ..CheckSettings::default() };
     let late = CheckSettings { hold: Some(Duration::from_secs(300)), ..CheckSettings::default() };
+
     for settings in [disabled, late] {
         let first = find_first_alerts(with_settings("replication_lag", settings), stop_replica);
         assert_eq!(first["node_unreachable"], 70);
@@ -59,9 +62,11 @@ fn stopped_replica_is_unreachable_if_its_lag_has_no_alert_soon() {
 #[test]
 fn lag_waits_for_the_critical_alert_only_if_that_is_due_within_90_seconds() {
     let lagging = |_| healthy().offset("m1", 201_000_000);
+
     for (hold, expected) in [(120, 120..=140), (200, 60..=70)] {
         let settings = CheckSettings { hold: Some(Duration::from_secs(hold)), ..CheckSettings::default() };
         let first = find_first_alerts(with_settings("replication_lag_critical", settings), lagging);
+
         assert!(expected.contains(&first["replication_lag"]), "{first:?}");
         assert_eq!(first["replication_lag_critical"] <= first["replication_lag"], hold == 120, "{first:?}");
     }
@@ -90,6 +95,7 @@ fn alias_of_a_dead_shard_is_its_name_in_an_exporter_without_history() {
 
         let known = analyzer.poll(&cluster.clone().later(Duration::from_secs(5))).0.view;
         let new = poll_once(&cluster).0.view;
+
         let name = &*before.member(cluster.id("m1")).unwrap().shard;
         let alias = new.member(cluster.id("m1")).unwrap().shard.to_string();
         assert_eq!(known.list_shard_aliases(), [(name, alias)]);

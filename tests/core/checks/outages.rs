@@ -43,11 +43,12 @@ impl Zones {
 
     /// Polls for a long time, without the replays.
     fn wait(&mut self, cluster: &Cluster, seconds: u64) -> Vec<CheckedPoll> {
-        let polls = (0..seconds / 5).map(|_| {
+        let mut polls = Vec::new();
+        for _ in 0..seconds / 5 {
             let replies = self.timeline.advance(cluster).replies();
-            CheckedPoll(self.timeline.analyzer.analyze_without_replays(&replies))
-        });
-        polls.collect()
+            polls.push(CheckedPoll(self.timeline.analyzer.analyze_without_replays(&replies)));
+        }
+        polls
     }
 
     fn list_zone_b(&self) -> Vec<String> {
@@ -55,40 +56,49 @@ impl Zones {
     }
 
     /// The replicas of the primaries in zone b have taken over.
-    fn fail_over(&self, cluster: Cluster) -> Cluster {
-        (1..=self.shards).step_by(3).fold(cluster, |it, shard| {
+    fn fail_over(&self, mut cluster: Cluster) -> Cluster {
+        for shard in (1..=self.shards).step_by(3) {
             let name = format!("r{shard}");
-            it.promote(&name).info(&name, "master_replid2", &format!("{shard:040}")).info(
-                &name,
-                "second_repl_offset",
-                "1000000000",
-            )
-        })
+            cluster = cluster.promote(&name).info(&name, "master_replid2", &format!("{shard:040}"));
+            cluster = cluster.info(&name, "second_repl_offset", "1000000000");
+        }
+        cluster
     }
 
-    fn stop_zone(&self, cluster: Cluster) -> Cluster {
-        self.list_zone_b().iter().fold(cluster, |it, name| failed(it, name))
+    fn stop_zone(&self, mut cluster: Cluster) -> Cluster {
+        for name in self.list_zone_b() {
+            cluster = failed(cluster, &name);
+        }
+        cluster
     }
 
-    fn lose_zone(&self, cluster: Cluster) -> Cluster {
-        self.fail_over(self.list_zone_b().iter().fold(cluster, |it, name| failed(it, name).hang(name)))
+    fn lose_zone(&self, mut cluster: Cluster) -> Cluster {
+        for name in self.list_zone_b() {
+            cluster = failed(cluster, &name).hang(&name);
+        }
+        self.fail_over(cluster)
     }
 
     /// Zone b is cut off, and its primaries do not know that they were replaced.
     fn cut_zone(&self) -> Cluster {
         let side = self.list_zone_b();
-        let mut cluster =
-            self.fail_over(self.healthy.clone().split(&Vec::from_iter(side.iter().map(String::as_str))));
+        let split = self.healthy.clone().split(&Vec::from_iter(side.iter().map(String::as_str)));
+        let mut cluster = self.fail_over(split);
+
         for shard in (1..=self.shards).step_by(3) {
             let old = format!("m{shard}");
             cluster = cluster.everywhere(&old, |row| row.primary = None);
-            for (viewer, name) in
-                side.iter().flat_map(|viewer| [(viewer, old.clone()), (viewer, format!("r{shard}"))])
-            {
-                let before = self.healthy.seen(viewer, &name).clone();
-                cluster = cluster.told(viewer, &name, |row| {
-                    (row.primary, row.slots, row.epoch) = (before.primary, before.slots, before.epoch);
-                });
+            let promoted = format!("r{shard}");
+
+            for viewer in &side {
+                for name in [&old, &promoted] {
+                    let before = self.healthy.seen(viewer, name).clone();
+                    cluster = cluster.told(viewer, name, |row| {
+                        row.primary = before.primary;
+                        row.slots = before.slots;
+                        row.epoch = before.epoch;
+                    });
+                }
             }
         }
         cluster
@@ -100,7 +110,9 @@ impl Zones {
 }
 
 fn find_zone(name: &str) -> usize {
-    (name.trim_start_matches(['m', 'r']).parse::<usize>().unwrap() + usize::from(name.starts_with('r'))) % 3
+    let shard: usize = name.trim_start_matches(['m', 'r']).parse().unwrap();
+    let is_replica = name.starts_with('r');
+    (shard + usize::from(is_replica)) % 3
 }
 
 /// A node that has failed ten minutes ago.
@@ -113,6 +125,7 @@ fn list_problems(checked: &CheckedPoll) -> Vec<Json> {
     let mut findings =
         render_json([&checked.0].into_iter())["clusters"][0]["findings"].as_array().unwrap().clone();
     assert!(findings.iter().all(|it| it["cause"].is_null() || it["steps"][0].is_null()));
+
     findings.retain(|finding| finding["cause"].is_null());
     findings
 }
@@ -120,12 +133,9 @@ fn list_problems(checked: &CheckedPoll) -> Vec<Json> {
 fn find_only_problem(checked: &CheckedPoll) -> Json {
     let mut problems = list_problems(checked);
     problems.retain(|it| it["severity"] != "P3" || it["check"] == "failover_happened");
-    assert_eq!(
-        problems.len(),
-        1,
-        "{:#?}",
-        Vec::from_iter(problems.iter().map(|it| (&it["check"], &it["summary"])))
-    );
+
+    let summaries = Vec::from_iter(problems.iter().map(|it| (&it["check"], &it["summary"])));
+    assert_eq!(problems.len(), 1, "{summaries:#?}");
     problems.remove(0)
 }
 
@@ -134,9 +144,9 @@ fn list_work(list: &Json) -> Vec<&str> {
     let mut work = Vec::new();
     for step in list["steps"].as_array().unwrap() {
         work.extend(step["action"].as_str());
-        work.extend(
-            step["commands"].as_array().unwrap().iter().filter_map(|line| line.as_str()?.split(' ').nth(2)),
-        );
+
+        let commands = step["commands"].as_array().unwrap();
+        work.extend(commands.iter().filter_map(|line| line.as_str()?.split(' ').nth(2)));
     }
     work
 }

@@ -22,7 +22,9 @@ fn with_dead_shard(second: u64) -> Cluster {
 fn poll_alerts(analyzer: &mut Analyzer, owner: Option<&str>, second: u64) -> Vec<String> {
     analyzer.setup.service.labels.owner = owner.map(Arc::from);
     analyzer.setup.interval = Duration::from_secs(300);
+
     let samples = samples(&Arc::new(analyzer.poll(&with_dead_shard(second)).0));
+
     let series = samples.all("rediscluster_alert", &[("check", "slots_uncovered")]);
     let series =
         series.filter(|(labels, _)| labels.get("redis_shard").is_some_and(|shard| !shard.is_empty()));
@@ -34,13 +36,16 @@ fn poll_alerts(analyzer: &mut Analyzer, owner: Option<&str>, second: u64) -> Vec
 #[test]
 fn only_up_and_alert_get_the_labels_and_values_stay_text() {
     let owner = r#"a "b" \n, é}"#;
+
     let mut analyzer = Analyzer::new();
     let plain = samples(&Arc::new(analyzer.poll(&Cluster::healthy(3, 1)).0));
     assert!(plain.iter().all(|(_, labels, _)| !labels.contains_key("redis_owner")));
+
     let mut analyzer = Analyzer::new();
     analyzer.setup.service.labels =
         ClusterLabels { owner: Some(owner.into()), environment: Some("test".into()) };
     let labelled = samples(&Arc::new(analyzer.poll(&Cluster::healthy(3, 1)).0));
+
     assert_eq!(labelled.series(), plain.series());
     for (name, labels, _) in labelled.iter() {
         let found = ["redis_owner", "redis_environment"].map(|label| labels.get(label).map(String::as_str));
@@ -53,6 +58,7 @@ fn only_up_and_alert_get_the_labels_and_values_stay_text() {
 fn alert_of_a_former_owner_is_reported_as_ended_for_ten_minutes() {
     let mut analyzer = Analyzer::new();
     poll_alerts(&mut analyzer, None, 0);
+
     assert_eq!(poll_alerts(&mut analyzer, None, 60), ["=1"]);
     assert_eq!(poll_alerts(&mut analyzer, Some("a"), 120), ["=0", "a=1"]);
     assert_eq!(poll_alerts(&mut analyzer, Some("b"), 180), ["=0", "a=0", "b=1"]);
@@ -66,6 +72,7 @@ fn state_file_remembers_the_former_owner() {
     let mut analyzer = Analyzer::new();
     poll_alerts(&mut analyzer, Some("a"), 0);
     assert_eq!(poll_alerts(&mut analyzer, Some("a"), 60), ["a=1"]);
+
     analyzer.restart(with_dead_shard(70).time());
     assert_eq!(poll_alerts(&mut analyzer, Some("b"), 70), ["a=0", "b=1"]);
 }
@@ -86,6 +93,7 @@ impl Fleet {
             ..Default::default()
         };
         let clusters = Vec::from_iter((0..size).map(|number| (settings(number), History::default())));
+
         let mut unreachable = UnreachableClusters::default();
         unreachable.set_clusters(clusters.iter().map(|(settings, _)| Arc::clone(&settings.cluster)));
         Self { clusters, unreachable, second: 0 }
@@ -98,7 +106,8 @@ impl Fleet {
         poll_result::analyze(settings, &cluster.replies(), history, cluster.time(), Duration::ZERO)
     }
 
-    /// Polls so many times. A cluster is `x` if it is unreachable, else `.`. Returns the last values of the gauge; `-` is absent.
+    /// Polls `times` times. In `clusters`, an unreachable cluster is `x` and any other is `.`.
+    /// Returns the last value of the gauge for each cluster, or `-` if it has none.
     fn poll(&mut self, times: usize, clusters: &str) -> String {
         let mut values = String::new();
         for _ in 0..times {
@@ -106,11 +115,12 @@ impl Fleet {
             values.clear();
             for (number, state) in clusters.chars().enumerate() {
                 let result = self.poll_cluster(number, state == '.');
-                values.push(
-                    self.unreachable
-                        .update(&result)
-                        .map_or('-', |is_together| if is_together { '1' } else { '0' }),
-                );
+
+                values.push(match self.unreachable.update(&result) {
+                    Some(true) => '1',
+                    Some(false) => '0',
+                    None => '-',
+                });
             }
         }
         values
@@ -129,6 +139,7 @@ fn clusters_are_together_if_three_and_half_of_all_are_unreachable() {
     ] {
         let mut fleet = Fleet::new(clusters.len());
         fleet.poll(1, &".".repeat(clusters.len()));
+
         assert_eq!(fleet.poll(2, clusters), wanted, "{clusters}");
     }
 }
@@ -143,17 +154,22 @@ fn no_cluster_is_alone_while_first_polls_can_change_that() {
 fn returned_cluster_keeps_the_label_until_its_alert_ends_and_the_last_one_loses_it() {
     let mut fleet = Fleet::new(4);
     fleet.poll(1, "....");
+
     assert_eq!(fleet.poll(8, "xxxx"), "1111");
     assert_eq!(fleet.poll(2, "..xx"), "1111");
     assert_eq!(fleet.poll(1, "...x"), "1111");
     assert_eq!(fleet.poll(1, "...x"), "1110");
+
     let is_due =
         |result: PollResult| result.alerts.iter().any(|it| it.check == "cluster_unreachable" && it.is_due);
     let mut values = fleet.poll(1, "...x");
     while values != "---0" {
-        assert!(fleet.second < 1000 && values.ends_with('0') && !values.starts_with('0'), "{values}");
+        assert!(fleet.second < 1000, "{values}");
+        assert!(values.ends_with('0'), "{values}");
+        assert!(!values.starts_with('0'), "{values}");
         values = fleet.poll(1, "...x");
     }
+
     assert!(!is_due(fleet.poll_cluster(0, true)));
 }
 
@@ -161,10 +177,12 @@ fn returned_cluster_keeps_the_label_until_its_alert_ends_and_the_last_one_loses_
 fn cluster_that_fails_first_in_another_outage_has_the_label_at_once() {
     let mut fleet = Fleet::new(3);
     fleet.poll(1, "...");
+
     assert_eq!(fleet.poll(2, "xxx"), "111");
     assert_eq!(fleet.poll(3, "..."), "---");
     assert_eq!(fleet.poll(1, "x.."), "1--");
     assert_eq!(fleet.poll(3, "x.."), "0--");
+
     fleet.poll(60, "...");
     assert_eq!(fleet.poll(1, ".x."), "-0-");
 }

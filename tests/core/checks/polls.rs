@@ -33,14 +33,20 @@ pub(super) fn later(cluster: &Cluster, seconds: u64) -> Cluster {
 }
 
 /// Changes every node of a cluster.
-pub(super) fn on_all(cluster: Cluster, change: impl Fn(Cluster, &str) -> Cluster) -> Cluster {
-    cluster.names().iter().fold(cluster, |cluster, name| change(cluster, name))
+pub(super) fn on_all(mut cluster: Cluster, change: impl Fn(Cluster, &str) -> Cluster) -> Cluster {
+    for name in cluster.names() {
+        cluster = change(cluster, &name);
+    }
+    cluster
 }
 
 /// Sets fields of INFO on every node.
 pub(super) fn info_on_all(cluster: Cluster, fields: &[(&str, &str)]) -> Cluster {
-    on_all(cluster, |cluster, name| {
-        fields.iter().fold(cluster, |cluster, (key, value)| cluster.info(name, key, value))
+    on_all(cluster, |mut cluster, name| {
+        for (key, value) in fields {
+            cluster = cluster.info(name, key, value);
+        }
+        cluster
     })
 }
 
@@ -68,8 +74,10 @@ pub(super) fn poll_all_with(
     polls: &[Cluster],
     change: ChangeReplies<'_>,
 ) -> CheckedPoll {
-    let (mut analyzer, mut last) = (Analyzer::new(), None);
+    let mut analyzer = Analyzer::new();
     analyzer.setup = setup.clone();
+
+    let mut last = None;
     for (poll, cluster) in (0..).zip(polls) {
         let cluster = cluster.clone().later(POLL * poll);
         let mut replies = cluster.replies();
@@ -82,7 +90,11 @@ pub(super) fn poll_all_with(
 /// Polls the clusters one after the other, and returns the result of the last poll.
 pub(super) fn poll_all(polls: &[Cluster]) -> CheckedPoll {
     let mut sequence = PollSequence::default();
-    polls.iter().map(|cluster| sequence.poll(cluster)).reduce(|_, last| last).unwrap()
+    let mut last = None;
+    for cluster in polls {
+        last = Some(sequence.poll(cluster));
+    }
+    last.unwrap()
 }
 
 pub(super) fn poll_once(cluster: &Cluster) -> CheckedPoll {
@@ -107,7 +119,8 @@ impl Default for PollSequence {
 
 impl PollSequence {
     pub(super) fn poll(&mut self, cluster: &Cluster) -> CheckedPoll {
-        let at = *self.at.insert(self.next_time());
+        let at = self.next_time();
+        self.at = Some(at);
         self.analyzer.poll(&cluster.clone().later(at.duration_since(START)))
     }
 
@@ -128,9 +141,12 @@ impl PollSequence {
     ) -> CheckedPoll {
         self.at = Some(at);
         let cluster = cluster.clone().later(at.duration_since(START));
+
         self.analyzer.poll_with(&cluster.replies(), &|snapshot| {
             let name = cluster.names().into_iter().find(|name| snapshot.id() == Some(cluster.id(name)));
-            name.inspect(|name| change(name, snapshot));
+            if let Some(name) = name {
+                change(&name, snapshot);
+            }
         })
     }
 

@@ -38,8 +38,10 @@ fn cluster_at(minute: u64) -> Cluster {
         cluster = cluster.info(&name, "total_commands_processed", &(minute * 60_000).to_string());
         cluster = cluster.offset(&name, 1_000_000 + minute * 6000);
     }
+
     cluster = cluster.info("m4", "maxmemory", "1000000000").info("m4", "maxmemory_policy", "noeviction");
     cluster = cluster.info("m4", "used_memory", &((602 + 5 * minute) * 1_000_000).to_string());
+
     if minute >= 28 {
         cluster = cluster.kill("m2").promote("r2").info("m3", "sync_full", "9").open_slot(9000, "m3", "m4");
         cluster =
@@ -52,12 +54,16 @@ fn cluster_at(minute: u64) -> Cluster {
     if minute >= 31 {
         cluster = cluster.setting("m1", "save", "");
     }
+
     for (removed, minutes) in [("x", 32..=32), ("y", LAST_MINUTE..=u64::MAX)] {
         if minutes.contains(&minute) {
-            let names = cluster.names();
-            cluster = names.iter().fold(cluster, |cluster, name| cluster.forget(name, removed)).kill(removed);
+            for name in cluster.names() {
+                cluster = cluster.forget(&name, removed);
+            }
+            cluster = cluster.kill(removed);
         }
     }
+
     if minute >= LAST_MINUTE {
         cluster = cluster.assign("r2", 16_001..=16_001);
     }
@@ -72,6 +78,7 @@ fn poll_minute(timeline: &mut Timeline, minute: u64) -> CheckedPoll {
     timeline.analyzer.setup.interval = Duration::from_secs(60);
     let cluster = cluster_at(minute).later(Duration::from_secs(60 * minute));
     let mut replies = cluster.replies();
+
     for (name, replies) in
         cluster.names().iter().zip(&mut replies).filter(|(_, replies)| replies.error.is_none())
     {
@@ -85,6 +92,7 @@ fn poll_minute(timeline: &mut Timeline, minute: u64) -> CheckedPoll {
         let total_keys = keys_by_slot.iter().map(|(_, keys)| keys).sum();
         replies.full_key_count = Ok(KeyCount { total_keys, slots, keys_by_slot });
     }
+
     // A replay with one more poll would see a restart and a move of slots at one instant, which this sample joins for brevity.
     CheckedPoll(timeline.analyzer.analyze_without_replays(&replies))
 }
@@ -93,27 +101,35 @@ fn seeds() -> [Target; 1] {
     [Target::Tcp(cluster_at(0).address("m1"))]
 }
 
-/// Each value in a document, with its path.
+/// Adds each value of a document to `values`, with its path.
 fn list_values(path: &str, json: &Json, values: &mut BTreeSet<String>) {
     match json {
         Json::Object(fields) => {
-            fields.iter().for_each(|(key, it)| list_values(&format!("{path}.{key}"), it, values));
+            for (key, field) in fields {
+                list_values(&format!("{path}.{key}"), field, values);
+            }
         }
         Json::Array(items) => {
-            items.iter().zip(0..).for_each(|(it, n)| list_values(&format!("{path}[{n}]"), it, values));
+            for (index, item) in items.iter().enumerate() {
+                list_values(&format!("{path}[{index}]"), item, values);
+            }
         }
-        value => _ = values.insert(format!("{path}: {value}")),
+        value => {
+            values.insert(format!("{path}: {value}"));
+        }
     }
 }
 
 /// Fails unless a file still has all its values after it was read and written again.
 pub(super) fn assert_every_value_is_read(file: &[u8]) {
     let state = SavedState::from_bytes(file, WallClock::default()).unwrap();
+
     let [released, now] = [file.to_vec(), state.to_bytes().unwrap()].map(|file| {
         let mut values = BTreeSet::new();
         list_values("", &serde_json::from_slice::<Json>(&file).unwrap()["state"], &mut values);
         values
     });
+
     assert!(released.len() > 100);
     assert_eq!(Vec::from_iter(released.difference(&now).take(10)), [""; 0]);
 }
@@ -131,27 +147,29 @@ fn exporter_goes_on_with_a_file_of_format_1() {
 #[test]
 fn exporter_goes_on_with_a_file_of_version_0_4_0() {
     let file = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/0.4.0/state/incidents.json");
-    assert_goes_on_after_incidents(
-        SavedState::from_bytes(&std::fs::read(file).unwrap(), WallClock::default()).unwrap(),
-    );
+    let state = SavedState::from_bytes(&std::fs::read(file).unwrap(), WallClock::default()).unwrap();
+
+    assert_goes_on_after_incidents(state);
 }
 
 fn assert_goes_on_after_incidents(state: SavedState) {
     let mut timeline = Timeline::new();
     timeline.analyzer.history =
         History::from_state(state, &seeds(), START.plus(Duration::from_secs(60 * LAST_MINUTE)));
+
     poll_minute(&mut timeline, LAST_MINUTE + 1);
     let checked = poll_minute(&mut timeline, LAST_MINUTE + 2);
+
     let lost =
         Vec::from_iter(checked.findings("data_lost").iter().map(|finding| evidence(finding, "keys_before")));
     assert_eq!(lost, ["16727", "10727"]);
+
     for code in ["data_lost", "failover_happened", "full_within_hours", "resync_loop"] {
         assert!(checked.firing().contains(&code), "{code}");
     }
     assert_eq!(checked.is_due("slots_uncovered"), Some(true));
-    assert!(
-        checked.0.history.event_log.newest_first().iter().any(|logged| logged.event.kind() == "failover")
-    );
+    let events = checked.0.history.event_log.newest_first();
+    assert!(events.iter().any(|logged| logged.event.kind() == "failover"));
 }
 
 #[test]
@@ -159,6 +177,7 @@ fn assert_goes_on_after_incidents(state: SavedState) {
 fn write_sample_of_this_format() {
     let timeline = samples::watch_incidents();
     let file = timeline.analyzer.history.to_state(&seeds()).unwrap().to_bytes().unwrap();
+
     let path = sample_path(&serde_json::from_slice::<Json>(&file).unwrap()["version"]);
     assert!(!std::fs::exists(&path).unwrap(), "{path} exists: a released format never changes");
     std::fs::write(path, file).unwrap();

@@ -24,14 +24,14 @@ impl Timeline {
         cluster.clone().later(Duration::from_secs(self.seconds))
     }
 
-    /// Polls so many times, and returns the last result.
+    /// Polls `polls` times, and returns the last result.
     pub(super) fn poll(&mut self, cluster: &Cluster, polls: usize) -> CheckedPoll {
         let cluster_now = self.advance(cluster);
         let checked = self.analyzer.poll(&cluster_now);
         if polls > 1 { self.poll(cluster, polls - 1) } else { checked }
     }
 
-    /// Restarts the exporter with its state file, after it was away for so many seconds.
+    /// Restarts the exporter with its state file, after it was away for `seconds`.
     pub(super) fn restart(&mut self, seconds: u64) {
         self.seconds += seconds;
         self.analyzer.restart(START.plus(Duration::from_secs(self.seconds)));
@@ -39,20 +39,23 @@ impl Timeline {
 }
 
 /// Sets the number of keys of some nodes.
-pub(super) fn with_keys(cluster: Cluster, names: &[&str], keys: u64) -> Cluster {
+pub(super) fn with_keys(mut cluster: Cluster, names: &[&str], keys: u64) -> Cluster {
     let keyspace = format!("keys={keys},expires=0,avg_ttl=0");
-    names.iter().fold(cluster, |cluster, name| cluster.info(name, "db0", &keyspace))
+    for name in names {
+        cluster = cluster.info(name, "db0", &keyspace);
+    }
+    cluster
 }
 
-/// A node that is a new process with so many keys.
+/// Makes a node a new process that has `keys` keys.
 pub(super) fn restarted(cluster: Cluster, name: &str, keys: u64) -> Cluster {
     // Fewer than a hundred keys stand for the writes since an empty start.
-    let (loaded, aof_bytes) = if keys < 100 { (0, "0") } else { (keys, "89") };
-    let cluster = cluster.info(name, "rdb_last_load_keys_loaded", &loaded.to_string()).info(
-        name,
-        "aof_base_size",
-        aof_bytes,
-    );
+    let is_empty_start = keys < 100;
+    let loaded = if is_empty_start { 0 } else { keys };
+    let aof_bytes = if is_empty_start { "0" } else { "89" };
+
+    let cluster = cluster.info(name, "rdb_last_load_keys_loaded", &loaded.to_string());
+    let cluster = cluster.info(name, "aof_base_size", aof_bytes);
     with_keys(cluster, &[name], keys).info(name, "run_id", "restarted").info(name, "uptime_in_seconds", "2")
 }
 

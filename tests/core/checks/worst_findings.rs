@@ -46,7 +46,8 @@ fn alert_problem_and_incident_name_the_worst_node() {
     assert!(worst[0].headline.contains("10.0.0.2:6379 is 99 % full"), "{worst:?}");
 
     let headline = &last.problems.iter().find(|it| it.check == CHECK).unwrap().message.headline;
-    assert!(headline.contains("10.0.0.2:6379") && headline.contains("2 more"), "{headline}");
+    assert!(headline.contains("10.0.0.2:6379"), "{headline}");
+    assert!(headline.contains("2 more"), "{headline}");
 
     let title = last.incidents[0].name_cause();
     assert!(title.ends_with("(10.0.0.2:6379) and 2 more"), "{title}");

@@ -32,7 +32,7 @@ impl Random {
         low + (high - low) * ((mixed ^ (mixed >> 31)) as f64 / u64::MAX as f64)
     }
 
-    /// Each order of magnitude is as likely.
+    /// Draws a value so that each order of magnitude is equally likely.
     fn magnitude(&mut self, low: f64, high: f64) -> f64 {
         self.between(low.ln(), high.ln()).exp()
     }
@@ -44,24 +44,29 @@ type Part = fn(&mut Random) -> Curve;
 
 /// Each day has another height, and weekends are lower.
 fn waves(random: &mut Random) -> Curve {
-    let (height, shift) = (random.between(0.05, 0.3), random.between(0.0, 7.0 * DAY));
+    let height = random.between(0.05, 0.3);
+    let shift = random.between(0.0, 7.0 * DAY);
     let days =
         Vec::from_iter((0..50).map(|day| random.between(0.9, 1.1) * if day % 7 < 2 { 0.6 } else { 1.0 }));
+
     Box::new(move |at| {
         height * days[((at + shift) / DAY) as usize] * (1.0 - (TAU * (at + shift) / DAY).cos()) / 2.0
     })
 }
 
 fn sawtooth(random: &mut Random) -> Curve {
-    let (height, period) = (random.between(0.05, 0.3), random.magnitude(5.0, DAY));
+    let height = random.between(0.05, 0.3);
+    let period = random.magnitude(5.0, DAY);
     Box::new(move |at| height * (at / period).fract())
 }
 
 /// Each deployment goes to another level within some minutes.
 fn deployments(random: &mut Random) -> Curve {
-    let (period, duration) = (random.magnitude(240.0, 4.0 * DAY), random.between(1.0, 30.0));
+    let period = random.magnitude(240.0, 4.0 * DAY);
+    let duration = random.between(1.0, 30.0);
     let height = random.between(0.02, 0.2);
     let levels = Vec::from_iter((0..300).map(|_| random.between(0.0, height)));
+
     Box::new(move |at| {
         let index = (at / period) as usize;
         levels[index] + (levels[index + 1] - levels[index]) * (at % period / duration).min(1.0)
@@ -69,25 +74,29 @@ fn deployments(random: &mut Random) -> Curve {
 }
 
 fn warm_up(random: &mut Random) -> Curve {
-    let (height, time) = (random.between(0.1, 0.35), random.magnitude(20.0, 3.0 * DAY));
+    let height = random.between(0.1, 0.35);
+    let time = random.magnitude(20.0, 3.0 * DAY);
     let start = random.between(0.0, 10.0 * DAY);
     Box::new(move |at| height * (1.0 - (-(at - start).max(0.0) / time).exp()))
 }
 
-/// Until it ends, nothing distinguishes it from a leak.
+/// An import looks like a leak until it ends.
 fn import(random: &mut Random) -> Curve {
-    let (height, time) = (random.between(0.1, 0.35), random.magnitude(10.0, DAY));
+    let height = random.between(0.1, 0.35);
+    let time = random.magnitude(10.0, DAY);
     let start = random.between(0.0, 14.0 * DAY);
     Box::new(move |at| height * ((at - start) / time).clamp(0.0, 1.0))
 }
 
 fn growth(random: &mut Random) -> Curve {
-    let (per_day, start) = (random.magnitude(0.02, 0.1), random.between(0.0, 5.0 * DAY));
+    let per_day = random.magnitude(0.02, 0.1);
+    let start = random.between(0.0, 5.0 * DAY);
     Box::new(move |at| per_day * (at - start).max(0.0) / DAY)
 }
 
 fn leak(random: &mut Random) -> Curve {
-    let (per_hour, start) = (random.magnitude(0.01, 0.4), random.between(0.0, 14.0 * DAY));
+    let per_hour = random.magnitude(0.01, 0.4);
+    let start = random.between(0.0, 14.0 * DAY);
     Box::new(move |at| per_hour * (at - start).max(0.0) / 60.0)
 }
 
@@ -111,11 +120,11 @@ pub(super) struct Score {
     pub(super) load: &'static str,
     /// Runs that reached the limit.
     pub(super) full: usize,
-    /// For each of them with a right alert: minutes from the first one to the limit.
+    /// For each run that reached the limit after a right alert: the minutes from the first such alert to the limit.
     pub(super) leads: Vec<usize>,
     /// Alerts after which the limit was reached within twice the stated time and an hour; P2 and P3.
     pub(super) right: [usize; 2],
-    /// The other alerts.
+    /// Alerts that were not right; P2 and P3.
     pub(super) wrong: [usize; 2],
 }
 
@@ -133,10 +142,12 @@ pub(super) fn run_all(seeds: Range<u64>, holds: [usize; 2]) -> Vec<Score> {
     scores
 }
 
-/// The usage of each minute until the limit. It goes on after the run, to judge the last forecasts.
+/// Returns the usage of each minute until the limit. The usage goes on after the run, to judge the last forecasts.
 fn simulate(parts: &[Part], mut random: Random) -> Vec<f64> {
-    let (base, noise) = (random.between(0.3, 0.6), random.magnitude(0.0005, 0.02));
+    let base = random.between(0.3, 0.6);
+    let noise = random.magnitude(0.0005, 0.02);
     let curves = Vec::from_iter(parts.iter().map(|part| part(&mut random)));
+
     let usage = (0..2 * WATCHED).map(|at| {
         base + random.between(-noise, noise) + curves.iter().map(|curve| curve(at as f64)).sum::<f64>()
     });
@@ -145,21 +156,29 @@ fn simulate(parts: &[Part], mut random: Random) -> Vec<f64> {
 
 impl Score {
     fn add_run(&mut self, usage: &[f64], holds: [usize; 2]) {
-        let (mut series, mut lasted, mut lead) = (UsageSeries::default(), [0; 2], None);
+        let mut series = UsageSeries::default();
+        let mut lasted = [0; 2];
+        let mut lead = None;
         let mut has_alerted = [false; 2];
+
         for (at, used) in usage.iter().take(WATCHED).enumerate() {
             series.add(Some(*used));
             let Some(trend) = series.forecast(1.0) else {
-                (lasted, has_alerted) = ([0; 2], [false; 2]);
+                lasted = [0; 2];
+                has_alerted = [false; 2];
                 continue;
             };
-            let (check, left) = (usize::from(!trend.is_urgent), usage.len() - at);
+
+            let check = usize::from(!trend.is_urgent);
+            let left = usage.len() - at;
             // The P3 check goes on firing, and is inhibited.
             lasted = [if trend.is_urgent { lasted[0] + 1 } else { 0 }, lasted[1] + 1];
             has_alerted[0] &= trend.is_urgent;
-            if lasted[check] <= holds[check] || std::mem::replace(&mut has_alerted[check], true) {
+            if lasted[check] <= holds[check] || has_alerted[check] {
                 continue;
             }
+
+            has_alerted[check] = true;
             if left as f64 <= 2.0 * trend.seconds_left / 60.0 + 60.0 {
                 self.right[check] += 1;
                 lead = lead.or(Some(left));
@@ -167,13 +186,14 @@ impl Score {
                 self.wrong[check] += 1;
             }
         }
+
         if usage.len() < WATCHED {
             self.full += 1;
             self.leads.extend(lead);
         }
     }
 
-    /// Its row in docs/development/results.md.
+    /// Formats the score as its row in docs/development/results.md.
     pub(super) fn to_row(&self) -> String {
         let Self { load, full, leads, right: [right_p2, right_p3], wrong: [wrong_p2, wrong_p3] } = self;
         let lead =

@@ -1,4 +1,4 @@
-//! What faults cost clients.
+//! Which shares of the slots and of the commands a fault affects.
 
 use std::time::Duration;
 
@@ -15,12 +15,13 @@ use crate::common::simulated_cluster::Cluster;
 /// Commands per second of the primaries, without those of their replica.
 const RATES: [u64; 3] = [100, 200, 700];
 
-/// A healthy cluster after so many seconds of load.
+/// A healthy cluster that has been under load for `seconds`.
 pub(in crate::checks) fn under_load(seconds: u64) -> Cluster {
-    let cluster = Cluster::healthy(3, 1).later(Duration::from_secs(seconds));
-    ["m1", "m2", "m3"].iter().zip(RATES).fold(cluster, |cluster, (name, rate)| {
-        cluster.info(name, "total_commands_processed", &((rate + 1) * seconds).to_string())
-    })
+    let mut cluster = Cluster::healthy(3, 1).later(Duration::from_secs(seconds));
+    for (name, rate) in ["m1", "m2", "m3"].into_iter().zip(RATES) {
+        cluster = cluster.info(name, "total_commands_processed", &((rate + 1) * seconds).to_string());
+    }
+    cluster
 }
 
 /// An analyzer that has seen the load for a while.
@@ -37,10 +38,15 @@ pub(in crate::checks) fn lose_first_shard(cluster: Cluster) -> Cluster {
 }
 
 /// The nodes go on serving their own slots.
-pub(in crate::checks) fn without_full_coverage(cluster: Cluster) -> Cluster {
-    ["m2", "m3", "r2", "r3"].iter().fold(cluster, |cluster, name| {
-        cluster.setting(name, "cluster-require-full-coverage", "no").cluster_info(name, "cluster_state", "ok")
-    })
+pub(in crate::checks) fn without_full_coverage(mut cluster: Cluster) -> Cluster {
+    for name in ["m2", "m3", "r2", "r3"] {
+        cluster = cluster.setting(name, "cluster-require-full-coverage", "no").cluster_info(
+            name,
+            "cluster_state",
+            "ok",
+        );
+    }
+    cluster
 }
 
 fn impact(checked: &CheckedPoll, effect: Effect) -> Impact {
@@ -56,16 +62,20 @@ fn percent_of_commands(impact: Impact) -> Option<f64> {
 fn lost_shard_costs_the_commands_that_it_had_before() {
     let mut analyzer = judge_of_busy_cluster();
     let lost = without_full_coverage(lose_first_shard(under_load(15)));
+
     let checked = analyzer.poll(&lost);
+
     let failing = impact(&checked, Effect::CommandsFail);
     assert_eq!(percent_of_commands(failing), Some(10.0));
     assert_eq!(checked.finding("slots_uncovered").impact, Some(failing));
+
     let report = check_report::render_text([&checked.0].into_iter());
     let first = report.lines().next().unwrap();
     assert!(
         first.starts_with("c: P1   10 % of commands fail, on 33 % of the slots (100/s before"),
         "{first}"
     );
+
     // The rates of the fault itself do not replace those before it.
     for seconds in [20, 100, 200] {
         let idle = without_full_coverage(lose_first_shard(under_load(15)));
@@ -77,8 +87,10 @@ fn lost_shard_costs_the_commands_that_it_had_before() {
 #[test]
 fn all_commands_fail_if_the_nodes_require_full_coverage() {
     let checked = judge_of_busy_cluster().poll(&lose_first_shard(under_load(15)));
+
     let failing = impact(&checked, Effect::CommandsFail);
-    assert_eq!((failing.slots_ratio, percent_of_commands(failing)), (1.0, Some(100.0)));
+    assert_eq!(failing.slots_ratio, 1.0);
+    assert_eq!(percent_of_commands(failing), Some(100.0));
     assert_eq!(checked.finding("slots_uncovered").impact, Some(failing));
 }
 
@@ -89,12 +101,15 @@ fn share_of_commands_is_1_if_no_slot_is_served_however_idle_the_cluster_was() {
     for seconds in [0, 5, 10] {
         analyzer.poll(&idle(seconds));
     }
-    let (watched, unwatched) =
-        (analyzer.poll(&lose_first_shard(idle(15))), analyze(&lose_first_shard(idle(15))));
+
+    let watched = analyzer.poll(&lose_first_shard(idle(15)));
+    let unwatched = analyze(&lose_first_shard(idle(15)));
+
     for checked in [watched, unwatched] {
         let report = check_report::render_json([&checked.0].into_iter());
         let findings = report["clusters"][0]["findings"].as_array().unwrap();
         assert_eq!(findings[0]["impact"]["commands_ratio"], 1.0);
+
         let now = checked.0.view.polled_at;
         let text = metrics::encode(&[checked.0.into()], now, ExpositionFormat::PrometheusText);
         let series = "rediscluster_impact_commands_ratio{redis_cluster=\"c\",effect=\"commands_fail\"} 1";
@@ -106,8 +121,11 @@ fn share_of_commands_is_1_if_no_slot_is_served_however_idle_the_cluster_was() {
 fn without_earlier_rates_only_the_share_of_slots_is_known() {
     let lost = without_full_coverage(lose_first_shard(under_load(15)));
     let checked = analyze(&lost);
+
     let failing = impact(&checked, Effect::CommandsFail);
-    assert_eq!((failing.commands, (failing.slots_ratio * 100.0).round()), (None, 33.0));
+    assert_eq!(failing.commands, None);
+    assert_eq!((failing.slots_ratio * 100.0).round(), 33.0);
+
     let now = Now { monotonic: checked.0.view.polled_at, wall_clock: checked.0.view.wall_clock };
     let text = metrics::encode(&[checked.0.into()], now, ExpositionFormat::PrometheusText);
     assert!(
@@ -116,10 +134,12 @@ fn without_earlier_rates_only_the_share_of_slots_is_known() {
     assert!(
         !text.contains("rediscluster_impact_commands_ratio{redis_cluster=\"c\",effect=\"commands_fail\"}")
     );
-    // Half of a node's slots: how many of its commands that were is not known either.
+
+    // If only a part of a node's slots is lost, the share of its commands is not known either.
     let half = without_full_coverage(under_load(15).unassign(0..=2000));
     let mut analyzer = judge_of_busy_cluster();
     analyzer.poll(&half);
+
     let checked = analyzer.poll(&half.later(Duration::from_secs(5)));
     assert_eq!(checked.finding("slots_uncovered").impact.unwrap().commands, None);
 }
@@ -128,8 +148,11 @@ fn without_earlier_rates_only_the_share_of_slots_is_known() {
 fn healthy_cluster_has_no_impact_and_an_unreachable_one_an_unknown_one() {
     let mut analyzer = judge_of_busy_cluster();
     assert_eq!(impact(&analyzer.poll(&under_load(15)), Effect::CommandsFail).slots_ratio, 0.0);
-    let names = under_load(20).names();
-    let hidden = names.iter().fold(under_load(20), |cluster, name| cluster.hide(name));
+
+    let mut hidden = under_load(20);
+    for name in hidden.names() {
+        hidden = hidden.hide(&name);
+    }
     assert_eq!(analyzer.poll(&hidden).0.impact, None);
 }
 
@@ -138,7 +161,9 @@ fn split_brain_counts_commands_on_both_sides() {
     let mut analyzer = judge_of_busy_cluster();
     let split = under_load(15).claims("r1", 0..=5460);
     analyzer.poll(&split);
+
     let checked = analyzer.poll(&split.later(Duration::from_secs(5)));
+
     let impact = impact(&checked, Effect::TwoPrimaries);
     assert_eq!(percent_of_commands(impact), Some(10.0));
     assert_eq!(checked.finding("split_brain").impact, Some(impact));

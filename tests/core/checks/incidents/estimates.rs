@@ -4,9 +4,11 @@ use serde_json::{Value as Json, json};
 
 use super::Each::{Ok, Rejected};
 use super::{Each, Shop, USUAL, find_only_incident, to_seconds};
+use crate::checks::polls::on_all;
 use crate::checks::requests::figures::find_impact;
 use crate::checks::requests::traffic::Traffic;
 use crate::checks::timeline::failed;
+use crate::common::simulated_cluster::Cluster;
 
 const BUSY: [Each; 1] = [Ok("get", 1000.0)];
 
@@ -29,10 +31,8 @@ fn lose_cluster_quietly(shop: &mut Shop) {
 
 fn assert_contains(incident: &Json, truth: u64) {
     let requests = &incident["failed_requests"];
-    assert!(
-        requests["at_least"].as_u64() <= Some(truth) && requests["at_most"].as_u64() >= Some(truth),
-        "{requests:#}"
-    );
+    assert!(requests["at_least"].as_u64().unwrap() <= truth, "{requests:#}");
+    assert!(requests["at_most"].as_u64().unwrap() >= truth, "{requests:#}");
 }
 
 #[test]
@@ -40,7 +40,9 @@ fn estimate_rests_on_the_rate_just_before_the_fault() {
     for (earlier, last, count) in [(&USUAL[..], &BUSY[..], 180_000), (&BUSY, &USUAL, 18_000)] {
         let mut shop = open_with(earlier);
         serve(&mut shop, last, 8);
+
         lose_cluster_quietly(&mut shop);
+
         assert_eq!(serve(&mut shop, last, 8)["failed_requests"]["count"], count);
     }
 }
@@ -49,9 +51,13 @@ fn estimate_rests_on_the_rate_just_before_the_fault() {
 fn load_that_changes_at_the_fault_or_during_it_gives_limits() {
     for (polls_before, after, truth) in [(1, &BUSY[..], 180_000), (0, &BUSY, 100_000), (0, &[], 6000)] {
         let mut shop = open_with(&USUAL);
-        (0..polls_before).for_each(|_| drop(serve(&mut shop, after, 1)));
+        for _ in 0..polls_before {
+            serve(&mut shop, after, 1);
+        }
+
         lose_cluster_quietly(&mut shop);
         let incident = serve(&mut shop, after, 10);
+
         assert_contains(&incident, truth);
         assert!(incident["failed_requests"]["count"].is_null(), "{incident:#}");
     }
@@ -61,13 +67,18 @@ fn load_that_changes_at_the_fault_or_during_it_gives_limits() {
 fn scripts_give_limits_and_the_record_explains_them() {
     let scripts = [Ok("evalsha", 20.0), Ok("incr", 160.0)];
     let mut shop = open_with(&scripts);
+
     lose_cluster_quietly(&mut shop);
     let incident = serve(&mut shop, &scripts, 3);
+
     assert_contains(&incident, 3 * 20 * 60);
     assert_eq!(incident["failed_requests"]["reasons_for_limits"], json!(["scripts"]));
+
     // A rare script changes nothing.
     let mut shop = open_with(&[BUSY[0], Ok("evalsha", 0.2)]);
+
     lose_cluster_quietly(&mut shop);
+
     assert!(serve(&mut shop, &BUSY, 3)["failed_requests"]["count"].is_u64());
 }
 
@@ -76,31 +87,34 @@ fn record_without_traffic_is_about_slots_and_not_about_clients() {
     for earlier in [&[][..], &USUAL] {
         let mut shop = open_with(earlier);
         serve(&mut shop, &[], 8);
+
         lose_cluster_quietly(&mut shop);
         let incident = serve(&mut shop, &[], 8);
+
         let summary = incident["summary"].as_str().unwrap();
         assert!(
             summary.contains("all slots had no service, for 1 min. No application was sending"),
             "{summary}"
         );
+
         assert_eq!(
             incident["clients_affected"],
             json!({ "from": null, "until": null, "seconds": 0.0, "basis": "measured" })
         );
-        assert_eq!(
-            (&incident["failed_requests"]["count"], &incident["peak"]["failed_ratio"]),
-            (&json!(0), &json!(0.0))
-        );
+        assert_eq!(incident["failed_requests"]["count"], json!(0));
+        assert_eq!(incident["peak"]["failed_ratio"], json!(0.0));
     }
 }
 
 #[test]
 fn time_in_which_the_exporter_is_blind_is_no_outage() {
     let mut shop = Shop::open();
-    let blind = shop.healthy.names().iter().fold(shop.healthy.clone(), |cluster, name| cluster.hang(name));
+    let blind = on_all(shop.healthy.clone(), Cluster::hang);
+
     shop.poll(blind, &USUAL, &USUAL, 14);
     shop.lose_shard(10);
     let incident = find_only_incident(&shop.serve(3));
+
     assert_eq!(to_seconds(&incident["clients_affected"]["from"]), 175.0, "{incident:#}");
     assert_eq!(incident["clients_affected"]["basis"], "estimated");
     assert_eq!(["from", "until"].map(|key| to_seconds(&incident["not_observed"][0][key])), [100.0, 175.0]);
@@ -110,28 +124,31 @@ fn time_in_which_the_exporter_is_blind_is_no_outage() {
 #[test]
 fn owner_that_only_the_exporter_missed_is_no_part_of_a_later_outage() {
     let mut shop = Shop::open();
+
     shop.poll(shop.healthy.clone().hang("m2"), &USUAL, &USUAL, 1);
     shop.lose_shard(12);
     let incident = find_only_incident(&shop.serve(3));
-    assert_eq!(
-        incident["failed_requests"]["count"].as_u64().map(|count| count / 500),
-        Some(12),
-        "{incident:#}"
-    );
+
+    let count = incident["failed_requests"]["count"].as_u64().unwrap();
+    assert_eq!(count / 500, 12, "{incident:#}");
 }
 
 #[test]
 fn failed_reads_on_a_replica_count_in_the_impact_and_in_the_record() {
     let mut shop = Shop::open();
     let mut read = |load: Each, polls: usize| {
-        let all = (0..polls).map(|_| {
+        let mut last = None;
+        for _ in 0..polls {
             shop.traffic.count_on("r1", &[load]);
-            shop.serve(1)
-        });
-        all.reduce(|_, last| last).unwrap()
+            last = Some(shop.serve(1));
+        }
+        last.unwrap()
     };
+
     read(Ok("get", 100.0), 8);
+
     let checked = read(Rejected("get", "NOPERM", 100.0), 30);
+
     assert_eq!(find_impact(&checked).commands.map(|it| it.ratio), Some(0.25));
     assert_eq!(find_only_incident(&checked)["failed_requests"]["count"], 15_000);
 }
@@ -142,23 +159,29 @@ fn load_that_still_rises_at_the_fault_is_within_the_limits() {
     for rate in [200.0, 300.0, 400.0, 500.0] {
         serve(&mut shop, &[Ok("get", rate)], 1);
     }
+
     lose_cluster_quietly(&mut shop);
+
     assert_contains(&serve(&mut shop, &[], 1), 3 * 580 * 60);
 }
 
 #[test]
 fn burst_with_which_clients_return_widens_no_limits() {
     let mut shop = open_with(&USUAL);
+
     lose_cluster_quietly(&mut shop);
     serve(&mut shop, &BUSY, 4);
+
     assert_eq!(serve(&mut shop, &USUAL, 9)["failed_requests"]["count"], 18_000);
 }
 
 #[test]
 fn errors_of_a_client_that_tries_again_are_not_each_a_request() {
     let mut shop = Shop::open();
+
     shop.poll(shop.healthy.clone(), &[USUAL[0], Rejected("set", "OOM", 90.0)], &USUAL, 20);
     let incident = find_only_incident(&shop.serve(3));
+
     assert_contains(&incident, 30 * 100);
     assert_eq!(incident["failed_requests"]["counted_errors"], 9000);
     assert_eq!(incident["failed_requests"]["reasons_for_limits"], json!(["repeats"]));
@@ -168,8 +191,10 @@ fn errors_of_a_client_that_tries_again_are_not_each_a_request() {
 fn traffic_that_has_just_ended_leaves_only_an_upper_limit() {
     let mut shop = open_with(&[Ok("get", 1.0)]);
     serve(&mut shop, &[], 2);
+
     lose_cluster_quietly(&mut shop);
     let incident = serve(&mut shop, &[], 8);
+
     assert_contains(&incident, 0);
     assert!(incident["clients_affected"]["from"].is_null(), "{incident:#}");
     assert!(incident["summary"].as_str().unwrap().contains("no requests just before that"), "{incident:#}");

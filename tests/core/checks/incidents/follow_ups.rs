@@ -25,6 +25,7 @@ fn restore_after_a_split_brain_stays_in_the_record() {
     let split = shop.healthy.clone().split(&["m1"]).promote("r1").claims("m1", 0..=5460);
     let during = shop.poll(split, &USUAL, &USUAL, 14);
     assert_eq!(list_steps(&during), [Json::Null; 0]);
+
     let result = during.0.check_results.iter().find(|result| result.check.code == "split_brain").unwrap();
     let steps = Causes::new(&during.0.check_results, &during.0.view)
         .find_safe_steps(result, during.finding("split_brain"));
@@ -35,17 +36,22 @@ fn restore_after_a_split_brain_stays_in_the_record() {
     shop.serve(2);
     shop.traffic.timeline.restart(60);
     let after = shop.serve(70);
+
     assert!(list_commands(&after).contains(restore), "{restore}: {:#?}", list_steps(&after));
     assert!(!list_commands(&after).contains(lines[0]));
-    let (status, incident) = (to_status(&after), &after.0.incidents[0]);
+
+    let status = to_status(&after);
+    let incident = &after.0.incidents[0];
     let cluster_page = Page::read(&status::render_cluster_page(&status));
     assert!(cluster_page.class("last-incident").next().unwrap().text.contains("Work may remain."));
+
     for text in [
         &status::render_incident_markdown(&status, incident),
         &Page::read(&status::render_incident_page(&status, incident)).id("follow-ups").unwrap().text,
         &cluster_page.id("remaining").unwrap().text,
     ] {
-        assert!(text.contains(restore) && text.contains("cannot see saves and restores"), "{text}");
+        assert!(text.contains(restore), "{text}");
+        assert!(text.contains("cannot see saves and restores"), "{text}");
     }
 }
 
@@ -54,8 +60,10 @@ fn way_back_of_a_setting_stays_once_however_often_the_outage_returns() {
     let mut shop = Shop::open();
     shop.lose_cluster(12);
     let once = list_commands(&shop.serve(2));
+
     assert!(once.iter().any(|line| line.contains("cluster-require-full-coverage yes")), "{once:#?}");
     assert!(once.iter().all(|line| !line.contains("coverage no")), "{once:#?}");
+
     shop.lose_cluster(12);
     assert_eq!(list_commands(&shop.serve(2)), once);
 }
@@ -68,14 +76,17 @@ fn finding_that_ends_before_anybody_can_follow_it_leaves_no_work() {
         shop.lose_cluster(polls);
         !list_steps(&shop.serve(2)).is_empty()
     });
+
     assert_eq!(has_work, [false, false, true]);
 }
 
 #[test]
 fn incident_without_such_steps_has_none() {
     let mut shop = Shop::open();
+
     shop.fill_memory(16);
     let after = shop.serve(8);
+
     assert_eq!(list_steps(&after), [Json::Null; 0]);
     assert!(!status::render_cluster_page(&to_status(&after)).contains("may remain"));
 }
@@ -86,13 +97,12 @@ fn restore_adds_no_failed_requests_to_the_record() {
         let mut shop = Shop::open();
         let cluster = failed(shop.healthy.clone(), "r2");
         shop.poll(cluster.clone(), &USUAL, &USUAL, 14);
-        shop.poll(
-            cluster.clone(),
-            &[USUAL[0], USUAL[1], Each::Failed("restore", "BUSYKEY", refused)],
-            &USUAL,
-            2,
-        );
+
+        let restoring = [USUAL[0], USUAL[1], Each::Failed("restore", "BUSYKEY", refused)];
+        shop.poll(cluster.clone(), &restoring, &USUAL, 2);
+
         find_only_incident(&shop.poll(cluster, &USUAL, &USUAL, 6))["failed_requests"].clone()
     });
+
     assert_eq!(counts[0], counts[1]);
 }

@@ -14,23 +14,24 @@ fn pages_of_a_healthy_cluster_show_its_last_incident() {
         [status::render_cluster_page(&status), status::render_start_page(&[status], false)]
             .map(|html| Page::read(&html))
     };
+
     let during = shop.lose_cluster(12);
     for page in read_pages(to_status(&during)) {
         assert_eq!(page.class("last-incident").count(), 0);
     }
+
     let checked = shop.serve(30);
-    let (path, pages) = (find_only_incident(&checked)["page"].clone(), read_pages(to_status(&checked)));
+    let path = find_only_incident(&checked)["page"].clone();
+    let pages = read_pages(to_status(&checked));
+
     for page in &pages {
         let line = &page.class("last-incident").next().unwrap().text;
-        assert!(
-            line.starts_with("Last incident, 2 min ago: P1 ") && line.contains("about 18,000 requests"),
-            "{line}"
-        );
+        assert!(line.starts_with("Last incident, 2 min ago: P1 "), "{line}");
+        assert!(line.contains("about 18,000 requests"), "{line}");
         assert!(page.paths().contains(path.as_str().unwrap()));
     }
-    assert!(
-        pages[0].id("incidents").unwrap().text.contains("For 1 min, at worst 100 % of the slots (measured).")
-    );
+    let incidents = &pages[0].id("incidents").unwrap().text;
+    assert!(incidents.contains("For 1 min, at worst 100 % of the slots (measured)."));
 }
 
 #[test]
@@ -43,19 +44,21 @@ fn text_from_servers_stays_text() {
         "&lt;$x$\u{202e}@all",
     ] {
         let mut shop = Shop::open();
-        shop.healthy = shop.healthy.clone().at("m1", &Address::new(name, 6379)).setting(
-            "m2",
-            "save",
-            &format!("{name}\n# b"),
-        );
+        let renamed = shop.healthy.clone().at("m1", &Address::new(name, 6379));
+        shop.healthy = renamed.setting("m2", "save", &format!("{name}\n# b"));
+
         shop.serve(2);
         let checked = shop.lose_cluster(26);
-        let (status, incident) = (ClusterStatus { name, ..to_status(&checked) }, &checked.0.incidents[0]);
-        let page = Page::read(&status::render_incident_page(&status, incident));
-        assert!(page.all("img").count() == 0 && page.all("script").count() == 1, "{name}");
 
-        let (markdown, mut headings, mut text) =
-            (status::render_incident_markdown(&status, incident), 0, String::new());
+        let status = ClusterStatus { name, ..to_status(&checked) };
+        let incident = &checked.0.incidents[0];
+        let page = Page::read(&status::render_incident_page(&status, incident));
+        assert_eq!(page.all("img").count(), 0, "{name}");
+        assert_eq!(page.all("script").count(), 1, "{name}");
+
+        let markdown = status::render_incident_markdown(&status, incident);
+        let mut headings = 0;
+        let mut text = String::new();
         for event in Parser::new_ext(&markdown, Options::all() - Options::ENABLE_SMART_PUNCTUATION) {
             match event {
                 Event::Start(Tag::Heading { .. }) => headings += 1,
@@ -65,8 +68,10 @@ fn text_from_servers_stays_text() {
                 other => panic!("{other:?} in {markdown}"),
             }
         }
+
         assert_eq!(headings, 3, "{markdown}");
-        assert!(!text.contains("://") && !text.contains('@'), "{markdown}");
+        assert!(!text.contains("://"), "{markdown}");
+        assert!(!text.contains('@'), "{markdown}");
         assert!(name.contains(['@', ':']) || text.matches(name).count() > 3, "{markdown}");
     }
 }

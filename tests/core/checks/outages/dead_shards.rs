@@ -18,8 +18,11 @@ fn lose_with_quorum(mut cluster: Cluster, names: &[&str]) -> Cluster {
     cluster
 }
 
-fn lose(cluster: Cluster, names: &[&str]) -> Cluster {
-    names.iter().fold(cluster, |cluster, name| failed(cluster, name))
+fn lose(mut cluster: Cluster, names: &[&str]) -> Cluster {
+    for name in names {
+        cluster = failed(cluster, name);
+    }
+    cluster
 }
 
 /// Lets a fault last until the alerts of all P1 findings are due.

@@ -15,7 +15,7 @@ const ROUNDS: usize = 400;
 /// A text that is a valid node id, and valid Base64.
 const TEXT: &str = "0000000000000000000000000000000000000000";
 
-/// One line for each value, such as `.seeds[]: one of tcp, unix` or `.seeds[].tcp.port: u16`.
+/// Lists the format with one line for each value, such as `.seeds[]: one of tcp, unix` or `.seeds[].tcp.port: u16`.
 ///
 /// With the lines of a released format, it leaves out the fields that this format lacks, as the released program does. It fails if
 /// such a field has no default.
@@ -23,6 +23,7 @@ pub(super) fn list_format(released: Option<&BTreeSet<String>>) -> BTreeSet<Strin
     let known =
         released.map(|lines| lines.iter().map(|line| line.split_once(':').unwrap().0.to_owned()).collect());
     let mut record = Record { known, lines: BTreeSet::new(), visits: BTreeMap::new() };
+
     for _ in 0..ROUNDS {
         SavedState::deserialize(Tracer { record: &mut record, path: "state".to_owned() }).unwrap();
     }
@@ -52,7 +53,7 @@ impl Tracer<'_> {
         Tracer { record: self.record, path: format!("{}{step}", self.path) }
     }
 
-    /// Those of these fields or variants that are read.
+    /// Selects the fields or variants of `names` that are read.
     fn select(&self, names: &[&'static str]) -> Vec<&'static str> {
         let is_known = |name: &&str| {
             self.record.known.as_ref().is_none_or(|known| known.contains(&format!("{}.{name}", self.path)))
@@ -110,8 +111,8 @@ impl<'de> de::Deserializer<'de> for Tracer<'_> {
 
     fn deserialize_tuple<V: Visitor<'de>>(mut self, length: usize, visitor: V) -> Result<V::Value, Error> {
         self.add_line(&format!("list of {length}"));
-        visitor
-            .visit_seq(Parts { parent: self, steps: (0..length).rev().map(|n| format!("[{n}]")).collect() })
+        let steps = (0..length).rev().map(|n| format!("[{n}]")).collect();
+        visitor.visit_seq(Parts { parent: self, steps })
     }
 
     fn deserialize_map<V: Visitor<'de>>(mut self, visitor: V) -> Result<V::Value, Error> {
@@ -138,6 +139,7 @@ impl<'de> de::Deserializer<'de> for Tracer<'_> {
     ) -> Result<V::Value, Error> {
         let sorted = Vec::from_iter(BTreeSet::from_iter(variants.iter().copied()));
         self.add_line(&format!("one of {}", sorted.join(", ")));
+
         let variants = self.select(variants);
         let visits = self.record.visits.entry(self.path.clone()).or_default();
         *visits += 1;
@@ -157,7 +159,8 @@ impl<'de> de::SeqAccess<'de> for Parts<'_> {
     type Error = Error;
 
     fn next_element_seed<T: DeserializeSeed<'de>>(&mut self, seed: T) -> Result<Option<T::Value>, Error> {
-        self.steps.pop().map(|step| seed.deserialize(self.parent.enter(&step))).transpose()
+        let Some(step) = self.steps.pop() else { return Ok(None) };
+        seed.deserialize(self.parent.enter(&step)).map(Some)
     }
 }
 

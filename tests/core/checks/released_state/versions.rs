@@ -66,16 +66,23 @@ fn every_value_of_released_files_is_read() {
 #[test]
 fn released_files_fill_every_tracker_and_have_every_kind_of_event() {
     for directory in list_directories() {
-        let (mut trackers, mut filled, mut kinds) = (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
+        let mut trackers = BTreeSet::new();
+        let mut filled = BTreeSet::new();
+        let mut kinds = BTreeSet::new();
+
         for file in read_samples(&directory) {
             for (name, tracker) in parse(&file)["state"]["trackers"].as_object().unwrap() {
                 trackers.insert(name.clone());
-                filled.extend(is_filled(tracker).then(|| name.clone()));
+                if is_filled(tracker) {
+                    filled.insert(name.clone());
+                }
             }
+
             let (mut history, polled_at) = restore(&file);
             let log = history.record_findings(&mut [], &Default::default(), polled_at);
             kinds.extend(log.newest_first().iter().map(|logged| logged.event.kind()));
         }
+
         assert_eq!(filled, trackers);
         let others = ["failover", "traffic_returned", "keys_flushed", "node_stalled", "setting_changed"];
         for kind in
@@ -99,15 +106,19 @@ fn released_versions_can_read_new_files() {
     let mut timeline = Timeline::new();
     timeline.poll(&Cluster::healthy(3, 1), 1);
     let new_file = timeline.analyzer.history.to_state(&seeds()).unwrap().to_bytes().unwrap();
+
     for directory in list_directories() {
         assert_eq!(parse(&new_file)["version"], parse(&read_samples(&directory)[0])["version"]);
+
         let released =
             fs::read_to_string(directory.join(FORMAT)).unwrap().lines().map(str::to_owned).collect();
         let now = list_format(Some(&released));
-        let [was, is] = [released.difference(&now), now.difference(&released)].map(Vec::from_iter);
+
+        let only_released = Vec::from_iter(released.difference(&now));
+        let only_now = Vec::from_iter(now.difference(&released));
         assert!(
-            was.is_empty() && is.is_empty(),
-            "{}: put what is new into a new field with `#[serde(default)]`. Released: {was:#?}, now: {is:#?}",
+            released == now,
+            "{}: put what is new into a new field with `#[serde(default)]`. Released: {only_released:#?}, now: {only_now:#?}",
             directory.display()
         );
     }
@@ -118,7 +129,9 @@ fn released_versions_can_read_new_files() {
 #[ignore = "writes tests/released/VERSION/state, once for each version"]
 fn write_states_of_this_version() {
     let directory = home().join(env!("CARGO_PKG_VERSION")).join("state");
-    let (samples, format) = (save_samples(), list_format(None));
+    let samples = save_samples();
+    let format = list_format(None);
+
     fs::create_dir(&directory).expect("the directory is new: released versions never change");
     for (name, file) in samples {
         fs::write(directory.join(format!("{name}.json")), file).unwrap();
