@@ -38,9 +38,11 @@ fn each_output_has_the_same_findings_in_all_forms() {
         |text| text.lines().map(|line| format!("> 2026-01-01T00:00:00Z {line}\n")).collect(),
         |text| format!("$ redis-cli --cluster check 127.0.0.1:7000\n```\n{text}\n```\nWhat now?\n"),
     ];
+
     for ((text, outline, words), form) in OUTPUTS.into_iter().cartesian_product(forms) {
         judge(&form(text)).assert_outline(outline).assert_says(words);
     }
+
     judge(PRIMARY_DOWN).assert_says("$ redis-cluster-exporter check 127.0.0.1:7001");
 }
 
@@ -49,11 +51,16 @@ fn healthy_output_has_no_finding_whatever_is_left_out() {
     let lines = HEALTHY.lines().collect_vec();
     let cut = (0..HEALTHY.len()).flat_map(|at| [HEALTHY[..at].to_owned(), HEALTHY[at..].to_owned()]);
     let without_line = (0..lines.len()).map(|at| [&lines[..at], &lines[at + 1..]].concat().join("\n"));
+
+    let mut judged = 0;
     for text in cut.chain(without_line) {
         let Some(paste) = try_to_judge(&text) else { continue };
         let report = Report::new(&paste);
         assert!(report.findings().is_empty(), "{text}\n{}", report.text);
+        judged += 1;
     }
+
+    assert!(judged > 0);
 }
 
 #[test]
@@ -74,6 +81,7 @@ fn node_without_slots_and_peers_is_no_outage() {
          [OK] All nodes agree about slots configuration.\n[ERR] Not all 16384 slots are covered by nodes.\n",
         "a".repeat(40)
     );
+
     judge(&text).assert_outline("P2 cluster_not_formed");
 }
 
@@ -100,6 +108,7 @@ fn result_alone_counts_unless_a_node_table_stands_next_to_it() {
 #[test]
 fn errors_after_the_output_belong_to_it_unless_another_command_printed_them() {
     let error = "Could not connect to Redis at 127.0.0.1:7009: Connection refused\n";
+
     judge(&format!("{HEALTHY}\n{error}")).assert_outline("P2 node_unreachable");
     judge(&format!("{HEALTHY}\n$ redis-cli -p 7009 ping\n{error}")).assert_outline("ok");
     assert!(try_to_judge(error).is_none());
@@ -110,6 +119,7 @@ fn replicas_of_an_unknown_primary_are_named() {
     const NAMED: &str =
         "127.0.0.1:7003 follows a primary that redis-cli did not find, and may have the only copy";
     judge(PRIMARY_DOWN).assert_says(NAMED);
+
     let without_list = PRIMARY_DOWN
         .lines()
         .filter(|line| !["S:", "replicates", "(0 slots)"].iter().any(|it| line.contains(it)));
@@ -120,6 +130,7 @@ fn replicas_of_an_unknown_primary_are_named() {
 fn node_that_is_being_added_or_replies_later_is_not_missing() {
     let refused = |port| format!("Could not connect to Redis at 127.0.0.1:{port}: Connection refused\n");
     let adding = refused(7009) + ">>> Adding node 127.0.0.1:7009 to cluster 127.0.0.1:7000\n";
+
     for before in [adding, refused(7001)] {
         judge(&(before + HEALTHY)).assert_outline("ok");
     }
@@ -128,19 +139,19 @@ fn node_that_is_being_added_or_replies_later_is_not_missing() {
 #[test]
 fn voters_are_counted_only_if_the_text_has_all_slots() {
     let owner = |slots: &str| format!("M: {} 127.0.0.1:7000\n   slots:[{slots}] master\n", "a".repeat(40));
+
     judge(&owner("0-16383").replace(" master", " (16384 slots) master"))
         .assert_outline("P3 too_few_primaries");
-    assert!(
-        !judge(&owner("0-99").replace(" master", " (100 slots) master"))
-            .outline()
-            .contains("too_few_primaries")
-    );
+    let partial = judge(&owner("0-99").replace(" master", " (100 slots) master"));
+    assert!(!partial.outline().contains("too_few_primaries"));
+
     let info = |slots: u32| {
         format!(
             "cluster_state:ok\ncluster_slots_assigned:{slots}\ncluster_slots_ok:{slots}\ncluster_slots_pfail:0\ncluster_slots_fail:0\n\
              cluster_known_nodes:1\ncluster_size:1\ncluster_current_epoch:0\n"
         )
     };
+
     judge(&info(16384)).assert_outline("P3 too_few_primaries");
     judge(&info(14000)).assert_outline("P1 slots_uncovered").assert_says("never formed");
 }

@@ -49,6 +49,7 @@ fn one_node_table_shows_failed_and_suspected_nodes() {
     ] {
         judge(&text).assert_outline(wanted).assert_says("one node's view, that of 192.0.2.");
     }
+
     let report = judge(&dead_shard());
     assert_eq!(report.findings()[0]["subject"]["slots"], "0-5460");
     report.assert_says("192.0.2.1:6379 is flagged as FAIL: 33 % of the slots are uncovered. Its replica 192.0.2.4:6379 is flagged as FAIL, too");
@@ -62,6 +63,7 @@ fn tables_of_several_nodes_show_a_split_brain_and_one_table_does_not_exclude_it(
         assert!(report.outline().starts_with("P1 split_brain"), "{}", report.text);
         report.assert_says("the views of 2 nodes, 192.0.2.1:6379, 192.0.2.4:6379");
     }
+
     judge(&table('a', &[]))
         .assert_says("split_brain, ")
         .assert_says("this needs the node tables of all nodes");
@@ -84,6 +86,7 @@ fn saved_table_is_named_as_such() {
 
 #[test]
 fn cluster_info_alone_counts_slots() {
+    // The state, the numbers of assigned, PFAIL and FAIL slots, and the outline.
     for (state, slots, wanted) in [
         ("ok", [16384, 0, 0], "ok"),
         ("fail", [0, 0, 0], "P2 cluster_not_formed"),
@@ -97,6 +100,7 @@ fn cluster_info_alone_counts_slots() {
             .assert_outline(wanted)
             .assert_says("The text has no node table");
     }
+
     let both = dead_shard() + &cluster_info("fail", [16384, 0, 5461], 6);
     assert_eq!(judge(&both).assert_outline("P1 slots_uncovered node_failed").findings().len(), 3);
 }
@@ -138,7 +142,9 @@ fn info_alone_is_judged_by_the_fields_that_it_has() {
 
 #[test]
 fn info_belongs_to_the_node_of_its_prompt_heading_or_table() {
-    let (a, b) = (table('a', &[]), table('b', &[]));
+    let a = table('a', &[]);
+    let b = table('b', &[]);
+
     for (text, node) in [
         (format!("{a}{FRAGMENTED}"), "192.0.2.1:6379"),
         (format!("{a}192.0.2.3:6379> info\n{FRAGMENTED}"), "192.0.2.3:6379"),
@@ -166,12 +172,8 @@ fn recorded_healthy_nodes_have_no_finding_alone_or_together() {
         let texts = recorded(&state, &[ClusterInfo, ClusterNodes, Info]);
         for text in [&texts[0], &texts[texts.len() - 1], &texts.concat()] {
             let report = judge(text);
-            assert_eq!(
-                (&*report.outline(), &report.json["paste"]["skipped"]),
-                ("ok", &serde_json::json!([])),
-                "{state}: {}",
-                report.text
-            );
+            assert_eq!(report.outline(), "ok", "{state}: {}", report.text);
+            assert_eq!(report.json["paste"]["skipped"], serde_json::json!([]), "{state}: {}", report.text);
         }
     }
 }
@@ -185,22 +187,22 @@ fn recorded_faults_are_found_and_no_step_can_lose_data() {
         if !tables.contains("myself") {
             continue;
         }
+
         let report = judge(&tables);
         for dangerous in ["Caution", "FAILOVER", "FORGET ", "ADDSLOTS", "SHUTDOWN", "MEET", "REPLICATE"] {
             let commands = report.findings().iter().map(|finding| finding["commands"].to_string());
             assert!(!commands.collect::<String>().contains(dangerous), "{state}: {}", report.text);
         }
+
         for (name, code) in [("split_brain_active", "split_brain"), ("quorum_lost", "quorum_lost")] {
             if state.name == name {
-                assert!(
-                    report.outline().starts_with("P1") && report.outline().contains(code),
-                    "{}",
-                    report.text
-                );
+                assert!(report.outline().starts_with("P1"), "{}", report.text);
+                assert!(report.outline().contains(code), "{}", report.text);
                 found += 1;
             }
         }
     }
+
     assert_eq!(found, 2);
 }
 
@@ -217,12 +219,15 @@ fn failed_primary_is_not_started_while_its_replica_may_have_the_keys() {
 
 #[test]
 fn replies_behind_the_same_prompt_replace_each_other_only_if_it_names_one_host() {
-    let [failing, healthy] =
-        [("fail", 10923), ("ok", 0)].map(|(state, pfail)| cluster_info(state, [16384, pfail, 0], 6));
+    let failing = cluster_info("fail", [16384, 10923, 0], 6);
+    let healthy = cluster_info("ok", [16384, 0, 0], 6);
+
     judge(&format!("x.x.x.x:6379> cluster info\n{failing}x.x.x.x:6379> cluster info\n{healthy}"))
         .assert_outline("P1 quorum_lost");
+
     judge(&format!("192.0.2.1:6379> cluster info\n{failing}192.0.2.1:6379> cluster info\n{healthy}"))
         .assert_outline("ok")
         .assert_says("lines 2-10: not judged");
+
     judge(&format!("Earlier I saw\n`cluster_state:fail`\nbut now:\n{healthy}")).assert_outline("ok");
 }

@@ -53,18 +53,13 @@ fn every_form_of_a_reply_has_the_same_findings_and_no_skipped_line() {
     ] {
         for form in list_forms(&text) {
             let report = judge(&form);
+
             assert_eq!(report.outline(), wanted, "{form}\n{}", report.text);
-            assert_eq!(
-                report.json["paste"]["judged"].as_array().unwrap().len(),
-                1,
-                "{form}\n{}",
-                report.text
-            );
-            assert!(
-                !report.text.contains("is incomplete") && !report.text.contains("hunter2"),
-                "{form}\n{}",
-                report.text
-            );
+            let judged = report.json["paste"]["judged"].as_array().unwrap();
+            assert_eq!(judged.len(), 1, "{form}\n{}", report.text);
+            assert!(!report.text.contains("is incomplete"), "{form}\n{}", report.text);
+            assert!(!report.text.contains("hunter2"), "{form}\n{}", report.text);
+
             // A log prefix alone is what remains of an empty line. A number without a line end may be cut off.
             let may_skip = form.contains("stdout") || form.ends_with("cluster_my_epoch:1");
             assert!(!report.text.contains("skipped") || may_skip, "{form}\n{}", report.text);
@@ -75,6 +70,11 @@ fn every_form_of_a_reply_has_the_same_findings_and_no_skipped_line() {
 #[test]
 fn rows_may_be_wrapped_annotated_or_masked() {
     let text = dead_shard();
+    let mut without_hosts = text.clone();
+    for host in 1..=6 {
+        without_hosts = without_hosts.replace(&format!("192.0.2.{host}"), "***");
+    }
+
     for form in [
         text.replace(" - 0", "\n> - 0"),
         text.replace("connected ", "connected\n"),
@@ -88,16 +88,14 @@ fn rows_may_be_wrapped_annotated_or_masked() {
         text.replace("5461-10922\n", "5461-10922\n# the other shards\n"),
         text.lines().zip(1..).map(|(row, number)| format!("  {number}\t{row}\n")).collect(),
         text.lines().map(|row| format!("  \"{row}\",\n")).collect(),
-        (1..=6).fold(text.clone(), |text, n| text.replace(&format!("192.0.2.{n}"), "***")),
+        without_hosts,
         text.replace("192.0.2.5:6379@", ":6379@"),
     ] {
         let report = judge(&form);
-        assert!(
-            !report.assert_outline("P1 slots_uncovered node_failed").text.contains("is incomplete"),
-            "{}",
-            report.text
-        );
+        report.assert_outline("P1 slots_uncovered node_failed");
+        assert!(!report.text.contains("is incomplete"), "{}", report.text);
     }
+
     judge(&text.replace(":6379@16379", ":0@16379,,tls-port=6380")).assert_says("192.0.2.1:6380 is flagged");
 }
 
@@ -110,6 +108,7 @@ fn rows_may_be_wrapped_at_any_column_of_a_terminal() {
             let wrapped: String =
                 pieces.map(|piece| format!("{}\n", str::from_utf8(piece).unwrap())).collect();
             let without_spaces = wrapped.replace(" \n", "\n");
+
             for form in [format!("{wrapped}127.0.0.1:6379>\n"), with_prefix(&wrapped, "> "), without_spaces] {
                 let report = judge(&form);
                 assert_eq!(report.outline(), wanted, "{form}\n{}", report.text);
@@ -146,6 +145,7 @@ fn stray_line_next_to_any_row_changes_no_verdict() {
             }
         }
     }
+
     let wrapped = table('a', &[('a', "0-5460", "1-5460"), ('c', "10923-", "\n0\n10923-")]);
     judge(&wrapped).assert_outline("ok");
 }
@@ -155,8 +155,10 @@ fn skipped_lines_are_named_by_number_and_never_repeated() {
     let text =
         format!("Hello,\nI get cluster_state:fail with hunter2:\n\n{}requirepass hunter2\n", table('a', &[]));
     let report = judge(&text);
+
     report.assert_outline("ok").assert_says("paste, lines 1-2, 10: not recognised");
-    assert!(!report.text.contains("hunter2") && !report.json.to_string().contains("hunter2"));
+    assert!(!report.text.contains("hunter2"));
+    assert!(!report.json.to_string().contains("hunter2"));
 }
 
 #[test]
@@ -177,20 +179,21 @@ fn other_text_is_no_reply() {
 #[test]
 fn errors_name_damaged_rows_other_clusters_and_too_many_nodes() {
     let error = |text: String| {
-        judge_texts(
-            &AnalysisSettings::default(),
-            vec![PastedText { name: String::new(), bytes: text.into() }],
-        )
-        .unwrap_err()
+        let pasted = PastedText { name: String::new(), bytes: text.into() };
+        judge_texts(&AnalysisSettings::default(), vec![pasted]).unwrap_err()
     };
+
     assert_eq!(
         error("07c37df 192.0.2.1:6379 master - 0 0 1 connected 0-5460\n".to_owned()),
         PasteError::OnlyDamagedRows
     );
-    let other_ids = "abcdef".chars().zip(1..).fold(table('a', &[]), |text, (id, n)| {
-        text.replace(&id.to_string().repeat(40), &n.to_string().repeat(40))
-    });
+
+    let mut other_ids = table('a', &[]);
+    for (id, digit) in "abcdef".chars().zip(1..) {
+        other_ids = other_ids.replace(&id.to_string().repeat(40), &digit.to_string().repeat(40));
+    }
     assert_eq!(error(table('a', &[]) + "=== other ===\n" + &other_ids), PasteError::SeveralClusters);
+
     let rows = (0..=MAX_NODES).map(|n| format!("{n:040x} h{n}:1 master - 0 0 1 connected\n"));
     assert_eq!(error(rows.collect()), PasteError::TooManyNodes);
     assert_eq!(error("role:master\n".repeat(MAX_NODES + 1)), PasteError::TooManyNodes);

@@ -10,38 +10,41 @@ fn select(text: &str, word: &str) -> String {
     text.lines().filter(|row| row.contains(word)).map(|row| format!("{row}\n")).collect()
 }
 
-/// Fails if a part of a healthy reply has a finding that does not state the doubt.
-fn assert_only_doubted_findings(text: &str) {
-    let Some(paste) = try_to_judge(text) else { return };
-    let report = Report::new(&paste);
-    for finding in report.findings() {
-        let states_doubt = finding["summary"].as_str().unwrap().contains("only if the text is complete");
-        assert!(
-            states_doubt && finding["evidence"]["text_may_be_incomplete"] == true,
-            "{text}\n{}",
-            report.text
-        );
+/// Fails if a part of a healthy reply has a finding that does not state the doubt, or if no part is recognised as a reply.
+fn assert_only_doubted_findings(parts: impl Iterator<Item = impl AsRef<str>>) {
+    let mut judged = 0;
+    for part in parts {
+        let text = part.as_ref();
+        let Some(paste) = try_to_judge(text) else { continue };
+        judged += 1;
+
+        let report = Report::new(&paste);
+        for finding in report.findings() {
+            let states_doubt = finding["summary"].as_str().unwrap().contains("only if the text is complete");
+            assert!(states_doubt, "{text}\n{}", report.text);
+            assert_eq!(finding["evidence"]["text_may_be_incomplete"], true, "{text}\n{}", report.text);
+        }
     }
+
+    assert!(judged > 0);
 }
 
 #[test]
 fn any_selection_of_rows_of_a_healthy_table_has_only_doubted_findings() {
     let text = table('a', &[]);
-    for rows in text.lines().powerset() {
-        assert_only_doubted_findings(&(rows.join("\n") + "\n"));
-    }
+    let selections = text.lines().powerset().map(|rows| rows.join("\n") + "\n");
+
+    assert_only_doubted_findings(selections);
 }
 
 #[test]
 fn healthy_replies_that_are_cut_anywhere_have_only_doubted_findings() {
     for text in [table('a', &[]), cluster_info("ok", [16384, 0, 0], 6)] {
-        for at in 0..text.len() {
-            assert_only_doubted_findings(&text[..at]);
-            if at % 7 == 0 {
-                assert_only_doubted_findings(&text[at..]);
-            }
-        }
+        let without_end = (0..text.len()).map(|at| &text[..at]);
+        let without_start = (0..text.len()).step_by(7).map(|at| &text[at..]);
+        assert_only_doubted_findings(without_end.chain(without_start));
     }
+
     let info = recorded(&captures::state("redis-7.0.15", "healthy"), &[CommandId::Info]).remove(0);
     for key in [
         "maxclients:",
@@ -51,7 +54,7 @@ fn healthy_replies_that_are_cut_anywhere_have_only_doubted_findings() {
         "mem_fragmentation_ratio:",
     ] {
         let value = info.find(key).unwrap() + key.len();
-        (value..value + 4).for_each(|at| assert_only_doubted_findings(&info[..at]));
+        assert_only_doubted_findings((value..value + 4).map(|at| &info[..at]));
     }
 }
 
@@ -65,6 +68,7 @@ fn slots_of_a_table_that_is_visibly_incomplete_are_unknown() {
             .collect()
     };
     let two_shards = without(&["0.2.3:", "0.2.6:"]);
+
     for (text, why) in [
         (without(&["0.2.3:"]), "a replica follows a primary that has no line"),
         (without(&["0.2.1:", "0.2.4:"]), "no line has the flag myself"),
@@ -86,6 +90,7 @@ fn slots_of_a_table_that_is_visibly_incomplete_are_unknown() {
     ] {
         judge(&text).assert_outline("unknown").assert_says(why);
     }
+
     judge(&(two_shards + &cluster_info("ok", [16384, 0, 0], 6)))
         .assert_outline("ok")
         .assert_says("CLUSTER INFO counts 16384");
@@ -95,12 +100,10 @@ fn slots_of_a_table_that_is_visibly_incomplete_are_unknown() {
 fn cluster_info_confirms_unassigned_slots() {
     let text = table('a', &[('a', "0-5460", "100-5460")]);
     judge(&text).assert_outline("P1 slots_uncovered").assert_says("only if the text is complete");
+
     let confirmed = judge(&(text + &cluster_info("fail", [16284, 0, 0], 6)));
-    assert!(
-        !confirmed.assert_outline("P1 slots_uncovered").text.contains("is complete"),
-        "{}",
-        confirmed.text
-    );
+    confirmed.assert_outline("P1 slots_uncovered");
+    assert!(!confirmed.text.contains("is complete"), "{}", confirmed.text);
     assert_eq!(confirmed.findings()[0]["subject"]["slots"], "0-99");
 }
 
@@ -116,6 +119,7 @@ fn failed_owner_counts_also_in_a_filtered_table() {
 fn finding_in_a_filtered_table_is_the_verdict() {
     let text = select(&table('a', &[('d', "slave", "slave,fail")]), &"a".repeat(40));
     let report = judge(&format!("$ redis-cli cluster nodes | grep aaaa\n{text}"));
+
     report.assert_outline("P2 node_failed").assert_says("cannot rule out a P1");
     assert_eq!(report.json["paste"]["is_inconclusive"], true);
 }
@@ -142,10 +146,9 @@ fn large_node_that_is_cut_anywhere_has_no_finding() {
     let text = "# Memory\nused_memory:6442450944\nused_memory_rss:6542450944\nmaxmemory:6442450944\nmaxmemory_policy:allkeys-lru\n\
                 mem_fragmentation_ratio:1.02\nconnected_clients:900\nmaxclients:10000\nrdb_last_bgsave_status:ok\n\
                 aof_enabled:1\naof_last_write_status:ok\nrole:slave\nmaster_link_status:up\n";
-    for at in 0..text.len() {
-        for end in ["", "…\n"] {
-            assert_only_doubted_findings(&format!("{}{end}", &text[..at]));
-        }
+
+    for end in ["", "…\n"] {
+        assert_only_doubted_findings((0..text.len()).map(|at| format!("{}{end}", &text[..at])));
     }
 }
 

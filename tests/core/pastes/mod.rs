@@ -42,6 +42,7 @@ fn table(own: char, changes: &[(char, &str, &str)]) -> String {
         if row.starts_with(own) {
             row = row.replacen("@16379 ", "@16379 myself,", 1);
         }
+
         let words = row.split(' ').map(|word| match word {
             "a" | "b" | "c" | "d" | "e" | "f" => word.repeat(40),
             _ => word.to_owned(),
@@ -75,7 +76,7 @@ fn recorded(state: &captures::State, commands: &[CommandId]) -> Vec<String> {
 
 /// The report on a text.
 struct Report {
-    /// Its cluster in JSON.
+    /// The first cluster of the report in JSON.
     json: Json,
     text: String,
 }
@@ -95,7 +96,10 @@ fn judge(text: &str) -> Report {
 impl Report {
     fn new(paste: &PasteResult) -> Self {
         let text = render_paste_text(paste, &TextOptions::default());
-        text.lines().for_each(assert_singular_after_one);
+        for line in text.lines() {
+            assert_singular_after_one(line);
+        }
+
         Self { json: render_paste_json(paste)["clusters"][0].take(), text }
     }
 

@@ -128,7 +128,8 @@ fn file_without_a_whole_row_has_its_fault_in_the_error() {
 
     for (bytes, fault) in [(&[0; 600][..], "only zero bytes"), (cut.as_bytes(), "is cut")] {
         let error = judge_bytes("nodes.conf", bytes).unwrap_err().to_string();
-        assert!(error.contains(fault) && error.contains("not start"), "{error}");
+        assert!(error.contains(fault), "{error}");
+        assert!(error.contains("not start"), "{error}");
     }
 }
 
@@ -197,12 +198,18 @@ fn what_pasting_does_to_a_file_is_no_damage() {
         format!("$ tail -3 nodes.conf\n{}", file.split_inclusive('\n').skip(4).collect::<String>()),
     ];
 
+    let mut accepted = 0;
     for paste in pastes {
         match judge_bytes("paste", paste.as_bytes()) {
-            Ok(result) => assert_accepted(&Report::new(&result)),
+            Ok(result) => {
+                assert_accepted(&Report::new(&result));
+                accepted += 1;
+            }
             Err(error) => assert_eq!(error, PasteError::OnlyDamagedRows, "{paste}"),
         }
     }
+
+    assert!(accepted > 0);
 }
 
 #[test]

@@ -55,8 +55,10 @@ fn error_is_named_without_the_words_of_its_line() {
     ] {
         let alone = refuse(text).to_string();
         let after_reply = judge(&(table('a', &[]) + text)).text;
+
         for output in [alone, after_reply] {
-            assert!(output.contains(name) && !output.contains("hunter2"), "{output}");
+            assert!(output.contains(name), "{output}");
+            assert!(!output.contains("hunter2"), "{output}");
         }
     }
 }

@@ -11,8 +11,10 @@ use crate::common::simulated_cluster::{Cluster, Link};
 use redis_cluster_exporter::model::cluster_nodes::FailureFlag::Fail;
 
 fn keeps_hold(cluster: &Cluster, named: &str, holder: &str) -> bool {
-    !list_awaited_nodes(&poll(cluster), &[cluster.id(named)], &Target::Tcp(cluster.address(holder)))
-        .is_empty()
+    let holder = Target::Tcp(cluster.address(holder));
+    let view = poll(cluster);
+    let named = [cluster.id(named)];
+    !list_awaited_nodes(&view, &named, &holder).is_empty()
 }
 
 #[test]

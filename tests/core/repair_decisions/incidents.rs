@@ -33,17 +33,14 @@ fn cut_off_replica() -> Cluster {
 
 fn is_reported(cluster: &Cluster, link: &ReplicaLink, protection: Protection, expects_hold: bool) -> bool {
     let view = poll(cluster);
-    describe_sync_without_hold(&view, view.member(cluster.id("r1")).unwrap(), link, protection, expects_hold)
-        .is_some()
+    let replica = view.member(cluster.id("r1")).unwrap();
+    describe_sync_without_hold(&view, replica, link, protection, expects_hold).is_some()
 }
 
 /// A cluster whose counters show that r1 has received a snapshot.
 fn after_full_sync() -> Cluster {
-    Cluster::healthy(3, 1).info("m1", "sync_full", "1").info("r1", "total_net_repl_input_bytes", "900").info(
-        "r1",
-        "repl_backlog_histlen",
-        "100",
-    )
+    let cluster = Cluster::healthy(3, 1).info("m1", "sync_full", "1");
+    cluster.info("r1", "total_net_repl_input_bytes", "900").info("r1", "repl_backlog_histlen", "100")
 }
 
 #[test]
@@ -101,7 +98,8 @@ fn node_that_follows_another_primary_than_its_successor_has_deleted_keys() {
     let promote = |cluster: Cluster, name| cluster.info(name, "second_repl_offset", "500");
     let is_reported = |cluster: &Cluster, successor| {
         let view = poll(cluster);
-        let [node, successor] = ["r1", successor].map(|name| view.member(cluster.id(name)).unwrap());
+        let node = view.member(cluster.id("r1")).unwrap();
+        let successor = view.member(cluster.id(successor)).unwrap();
         describe_keys_deleted_with_slots(&view, node, successor).is_some()
     };
     let returned = with_keys(Cluster::healthy(3, 1), "r1", 900).link("r1", Link::NeverUp);

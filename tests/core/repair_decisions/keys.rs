@@ -43,9 +43,12 @@ fn slots_of_keys_are_those_of_the_specification() {
 fn keys_go_only_to_a_primary_that_serves_their_slot_alone() {
     let healthy = Cluster::healthy(3, 1);
     let route = |cluster: Cluster| Routes::from_view(&poll(&cluster)).find(7).clone();
-    let [m1, m2] = ["m1", "m2"].map(|name| target(&healthy, name));
+    let m1 = target(&healthy, "m1");
+    let m2 = target(&healthy, "m2");
+
     assert_eq!(route(healthy.clone()), Route::Owner(m1.clone()));
     assert_eq!(route(healthy.clone().open_slot(7, "m1", "m2")), Route::Moving { owner: m1, target: m2 });
+
     for (cluster, reason) in [
         (healthy.clone().hang("m1"), "does not reply"),
         (healthy.clone().unassign(7..=7), "no node owns"),
@@ -64,14 +67,15 @@ fn second_hold_keeps_the_values_from_before_the_first() {
     for (is_diskless, delay, max_replicas) in [(true, 5, 0), (false, 0, 0), (true, 120, 99)] {
         let old = SyncSettings { is_diskless, delay, max_replicas: Some(max_replicas) };
         let held = old.to_held(&view);
-        assert!(
-            held.is_hold()
-                && held.is_diskless
-                && held.max_replicas == Some(0)
-                && held.delay <= i32::MAX as u64
-        );
-        assert_eq!((held.to_held(&view), held.to_released(&view)), (held, old));
+
+        assert!(held.is_hold());
+        assert!(held.is_diskless);
+        assert_eq!(held.max_replicas, Some(0));
+        assert!(held.delay <= i32::MAX as u64);
+        assert_eq!(held.to_held(&view), held);
+        assert_eq!(held.to_released(&view), old);
     }
+
     let by_hand = SyncSettings { is_diskless: true, delay: 100_000, max_replicas: Some(0) };
     assert_eq!(by_hand.to_released(&view).delay, 5);
 }
@@ -82,6 +86,7 @@ fn release_is_refused_only_while_a_replica_with_keys_waits() {
     let diverged = healthy.clone().info("r1", "master_replid", &"7".repeat(40));
     let waiting = diverged.clone().link("r1", Link::NeverUp);
     let check = |cluster: &Cluster, name| check_release(&poll(cluster), &target(cluster, name));
+
     assert!(check(&diverged, "m1").is_err(), "it has not noticed that its link has ended");
     assert_eq!(check(&healthy.clone().link("r1", Link::NeverUp), "m1"), Ok(()), "m1 has its keys");
     assert!(check(&waiting, "m1").unwrap_err().to_string().contains("would delete its 9 keys"));
@@ -106,7 +111,9 @@ fn rejoin_concerns_one_shard_and_waits_for_the_end_of_a_split_brain() {
 #[test]
 fn dead_node_is_found_by_its_address_and_its_id() {
     let cluster = Cluster::healthy(3, 1).kill("m1");
-    let (view, id) = (poll(&cluster), cluster.id("m1"));
+    let view = poll(&cluster);
+    let id = cluster.id("m1");
+
     for name in
         [cluster.address("m1").to_string(), format!("rediss://{}", cluster.address("m1")), id.to_string()]
     {
@@ -127,9 +134,9 @@ fn full_node_gets_small_batches() {
 fn managed_service_gets_the_way_of_its_provider() {
     let service = Service::find("elasticache").unwrap();
     let facts = ServiceFacts::from_service(service);
-    assert!(
-        check_command(&facts, "CONFIG SET").unwrap_err().to_string().contains(service.change_setting.text)
-    );
+
+    let refusal = check_command(&facts, "CONFIG SET").unwrap_err();
+    assert!(refusal.to_string().contains(service.change_setting.text));
     assert!(check_command(&facts, "CLUSTER FORGET").is_err());
     assert_eq!(check_command(&facts, "RESTORE"), Ok(()));
     assert_eq!(check_command(&ServiceFacts::default(), "CONFIG SET"), Ok(()));

@@ -26,8 +26,11 @@ fn with_keys(cluster: Cluster, name: &str, keys: u64) -> Cluster {
 
 /// Flags m1 as FAIL, and takes down the links of these replicas.
 fn with_failed_m1(cluster: Cluster, replicas: &[&str]) -> Cluster {
-    let cluster = cluster.seen_by_all("m1", FailureFlag::Fail);
-    replicas.iter().fold(cluster, |cluster, name| cluster.link(name, Link::Down { seconds: 20 }))
+    let mut cluster = cluster.seen_by_all("m1", FailureFlag::Fail);
+    for name in replicas {
+        cluster = cluster.link(name, Link::Down { seconds: 20 });
+    }
+    cluster
 }
 
 /// The commands of a plan with the names of the nodes, or `risk`, `done`, `wait` or `refuse` with the reason.
@@ -42,6 +45,7 @@ fn describe<T>(cluster: &Cluster, decision: Decision<T>) -> String {
         Err(Stop::Wait(text)) => format!("wait: {text}"),
         Err(Stop::Refuse(text)) => format!("refuse: {text}"),
     };
+
     for name in cluster.names() {
         text = text.replace(&cluster.address(&name).to_string(), &name);
         text = text.replace(&cluster.id(&name).to_string(), &name);

@@ -30,7 +30,9 @@ fn handover_needs_a_replica_that_serves_as_well_as_its_primary() {
     let shard = |(limit, policy), (own_limit, own_policy)| {
         with_limit(with_limit(Cluster::healthy(3, 1), "m1", limit, policy), "r1", own_limit, own_policy)
     };
-    let (cache, store) = ("allkeys-lru", "noeviction");
+    let cache = "allkeys-lru";
+    let store = "noeviction";
+
     for (cluster, harm) in [
         (shard((0, cache), (50, cache)), "would evict about 30,"),
         (shard((200, store), (50, store)), "would refuse writes"),
@@ -41,8 +43,10 @@ fn handover_needs_a_replica_that_serves_as_well_as_its_primary() {
         (Cluster::healthy(3, 1).open_slot(7000, "m2", "m1"), "m1 takes part in a migration"),
     ] {
         let text = decide_promotion(&cluster, "r1");
-        assert!(text.starts_with("risk: ") && text.contains(harm), "{harm}: {text}");
+        assert!(text.starts_with("risk: "), "{harm}: {text}");
+        assert!(text.contains(harm), "{harm}: {text}");
     }
+
     for cluster in [
         shard((99, cache), (99, cache)),
         shard((500, store), (200, store)),
@@ -51,6 +55,7 @@ fn handover_needs_a_replica_that_serves_as_well_as_its_primary() {
     ] {
         assert_eq!(decide_promotion(&cluster, "r1"), "r1 CLUSTER FAILOVER");
     }
+
     let lagging = Cluster::healthy(3, 1).offset("m1", 90_000_000).offset("r1", 500);
     assert_begins(&decide_promotion(&lagging, "r1"), "wait: r1 is 90");
 }
@@ -59,6 +64,7 @@ fn handover_needs_a_replica_that_serves_as_well_as_its_primary() {
 fn weak_replica_of_a_dead_primary_gets_a_caution_and_displaces_no_other() {
     let both = with_failed_m1(Cluster::healthy(3, 2).kill("m1"), &["r1_1", "r1_2"]);
     let cluster = with_limit(both, "r1_1", 50, "allkeys-lru").offset("r1_1", 900).offset("r1_2", 899);
+
     assert!(list_cautions(&cluster, "r1_1").contains("would evict about"));
     assert!(list_cautions(&cluster, "r1_2").contains("is behind the replica"));
 }
@@ -68,6 +74,7 @@ fn copies_that_are_not_comparable_are_both_shown_and_neither_is_refused() {
     let both = with_failed_m1(Cluster::healthy(3, 2).kill("m1"), &["r1_2"]).link("r1_1", Link::NeverUp);
     // A replica that has loaded an AOF has no offset.
     let cluster = with_keys(with_keys(both.offset("r1_1", 1).offset("r1_2", 900), "r1_1", 300), "r1_2", 50);
+
     for name in ["r1_1", "r1_2"] {
         let text = list_cautions(&cluster, name);
         for part in
@@ -83,6 +90,7 @@ fn setting_is_refused_only_if_it_harms_a_primary_as_it_is_now() {
     let cluster = with_limit(Cluster::healthy(3, 1), "m1", 200, "allkeys-lru");
     let decide =
         |name, value| describe(&cluster, set::decide(&poll(&cluster), name, value, &[cluster.id("m1")]));
+
     assert_begins(&decide("maxmemory", "2"), "risk: `maxmemory` 2 would make m1 evict all 60,000 keys");
     for (name, value) in [
         ("maxmemory", "50MB"),
@@ -92,6 +100,7 @@ fn setting_is_refused_only_if_it_harms_a_primary_as_it_is_now() {
     ] {
         assert_begins(&decide(name, value), "risk: ");
     }
+
     for (name, value) in [
         ("maxmemory", "2gb"),
         ("maxmemory", "0"),
@@ -106,9 +115,11 @@ fn setting_is_refused_only_if_it_harms_a_primary_as_it_is_now() {
 fn working_owner_is_forgotten_only_to_separate_two_clusters() {
     let cluster = Cluster::healthy(3, 1);
     let decide = |names: &[&str], on: &[&str]| {
-        let [ids, on] = [names, on].map(|names| Vec::from_iter(names.iter().map(|name| cluster.id(name))));
+        let ids = Vec::from_iter(names.iter().map(|name| cluster.id(name)));
+        let on = Vec::from_iter(on.iter().map(|name| cluster.id(name)));
         describe(&cluster, forget::decide(&poll(&cluster), &ids, &on))
     };
+
     assert_begins(&decide(&["m1"], &["m2"]), "risk: The 5461 slots of m1 then have no owner on m2");
     assert_begins(&decide(&["m1", "r1"], &["m2", "m3", "r2", "r3"]), "risk: ");
     assert_begins(&decide(&["m1", "r1", "m2", "r2"], &["m3"]), "risk: ");
@@ -122,18 +133,22 @@ fn hold_is_useless_on_a_node_that_will_not_be_the_primary() {
         let info = view.member(cluster.id(name)).unwrap().info().unwrap();
         find_useless_hold(&view, &Target::Tcp(cluster.address(name)), info).is_some()
     };
+
     let healthy = Cluster::healthy(3, 1);
     assert_eq!(["m1", "r1"].map(|name| is_useless(&healthy, name)), [false, true]);
+
     let divided = healthy.split(&["m1"]).promote("r1");
     assert_eq!(["m1", "r1"].map(|name| is_useless(&divided, name)), [true, false]);
 }
 
 #[test]
 fn redis_6_2_gets_one_setting_at_a_time_and_single_slots() {
-    let (old, view) =
-        (SyncSettings { is_diskless: false, delay: 5, max_replicas: None }, poll(&Cluster::healthy(3, 1)));
+    let old = SyncSettings { is_diskless: false, delay: 5, max_replicas: None };
+    let view = poll(&Cluster::healthy(3, 1));
+
     let held = old.to_held(&view);
     let lines = Vec::from_iter(old.to_commands(held).iter().map(|words| words.join(" ")));
+
     assert_eq!(lines, ["CONFIG SET repl-diskless-sync-delay 860000005", "CONFIG SET repl-diskless-sync yes"]);
     assert_eq!(held.to_released(&view), old);
 
@@ -143,6 +158,7 @@ fn redis_6_2_gets_one_setting_at_a_time_and_single_slots() {
         to: Some(cluster.id("m1")),
         ..Default::default()
     };
+
     let decision = assign::decide(&poll(&cluster), &request, &assign::Census::new());
     assert_eq!(describe(&cluster, decision), "m1 CLUSTER ADDSLOTS 100 101 102");
 }
@@ -151,20 +167,14 @@ fn redis_6_2_gets_one_setting_at_a_time_and_single_slots() {
 fn full_node_needs_a_policy_that_finds_keys_to_evict() {
     for (with_ttl, is_refused) in [(0, true), (600, true), (60_000, false)] {
         let keys = format!("keys=60000,expires={with_ttl},avg_ttl=9000");
-        let cluster = with_limit(
-            with_limit(Cluster::healthy(3, 1), "m1", 100, "allkeys-lru"),
-            "r1",
-            100,
-            "volatile-ttl",
-        );
+        let cluster = with_limit(Cluster::healthy(3, 1), "m1", 100, "allkeys-lru");
+        let cluster = with_limit(cluster, "r1", 100, "volatile-ttl");
         let cluster = cluster.info("m1", "db0", &keys).info("r1", "db0", &keys);
+
         let set = set::decide(&poll(&cluster), "maxmemory-policy", "volatile-lfu", &[cluster.id("m1")]);
         for text in [describe(&cluster, set), decide_promotion(&cluster, "r1")] {
-            assert_eq!(
-                [text.starts_with("risk: "), text.contains("refuse writes")],
-                [is_refused; 2],
-                "{text}"
-            );
+            assert_eq!(text.starts_with("risk: "), is_refused, "{text}");
+            assert_eq!(text.contains("refuse writes"), is_refused, "{text}");
         }
     }
 }
