@@ -65,6 +65,7 @@ fn damage(reply: &Reply, at: Index, cut: usize, bytes: &[u8]) -> Reply {
 fn assert_consistent(snapshot: &NodeSnapshot) -> Result<(), TestCaseError> {
     let required = snapshot.info.is_ok() && snapshot.cluster_info.is_ok() && snapshot.cluster_nodes.is_ok();
     prop_assert_eq!(snapshot.query_result.is_ok(), required);
+
     if let Ok(view) = &snapshot.cluster_nodes {
         prop_assert!(view.own_row().is_some());
         prop_assert!(view.table.rows.windows(2).all(|pair| pair[0].id < pair[1].id));
@@ -81,6 +82,7 @@ proptest! {
         for (answer, reply) in replies.command_replies.iter_mut().zip(answers) {
             answer.reply = Arc::new(reply);
         }
+
         assert_consistent(&parse::parse_replies(&replies, &mut ParseCache::default()))?;
         exposition_of(&[replies]);
     }
@@ -97,10 +99,14 @@ proptest! {
         ],
     ) {
         let mut replies = VALID_REPLIES[which.index(VALID_REPLIES.len())].clone();
+        prop_assert!(parse::parse_replies(&replies, &mut ParseCache::default()).query_result.is_ok());
+
         for answer in &mut replies.command_replies {
             answer.reply = Arc::new(damage(&answer.reply, at, cut, &bytes));
         }
+
         assert_consistent(&parse::parse_replies(&replies, &mut ParseCache::default()))?;
+
         let mut all = VALID_REPLIES.clone();
         all.push(replies);
         exposition_of(&all);

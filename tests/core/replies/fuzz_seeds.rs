@@ -25,9 +25,16 @@ fn states() -> Vec<(Rc<State>, Rc<State>)> {
     let all: Vec<_> = captures::states().into_iter().rev().map(Rc::new).collect();
     let healthy: BTreeMap<_, _> =
         all.iter().filter(|state| state.name == "healthy").map(|state| (&state.server, state)).collect();
+
     let mut names = BTreeSet::new();
-    let one_each = all.iter().filter(|state| !state.name.ends_with("0nodes") && names.insert(&state.name));
-    one_each.map(|state| (Rc::clone(healthy[&state.server]), Rc::clone(state))).collect()
+    let mut pairs = Vec::new();
+    for state in all.iter().filter(|state| !state.name.ends_with("0nodes")) {
+        let is_new = names.insert(&state.name);
+        if is_new {
+            pairs.push((Rc::clone(healthy[&state.server]), Rc::clone(state)));
+        }
+    }
+    pairs
 }
 
 fn replies(state: &State) -> Vec<Replies> {
@@ -42,7 +49,9 @@ fn text(replies: &Replies, command_id: CommandId) -> Option<&[u8]> {
 fn texts(state: &State, command_id: CommandId) -> Option<Seed> {
     let replies = replies(state);
     let mut texts = replies.iter().filter_map(|replies| text(replies, command_id));
-    let (first, last) = (texts.next()?, texts.next_back()?);
+    let first = texts.next()?;
+    let last = texts.next_back()?;
+
     let name = format!("{}-{}-{}", state.server, state.name, command_id.definition().name);
     Some(Seed { name, bytes: [first, &[NEXT], last].concat() })
 }
@@ -67,6 +76,7 @@ pub(crate) fn arrays() -> Vec<Seed> {
     let names = ["healthy", "mig_open", "asm_two_jobs", "asm_target_killed", "orphan_keys_stable"];
     let seed = |state: State| {
         let replies = replies(&state).into_iter().max_by_key(|replies| replies.command_replies.len())?;
+
         let mut map = node(&replies);
         if let Reply::Array(items) = &mut map {
             let texts = [CommandId::Info, CommandId::ClusterInfo, CommandId::ClusterNodes]
@@ -76,6 +86,7 @@ pub(crate) fn arrays() -> Vec<Seed> {
                 .filter(|pair| !pair[0].text().is_some_and(|name| texts.contains(&name)));
             *items = pairs.flatten().cloned().collect();
         }
+
         Some(Seed { name: format!("{}-{}", state.server, state.name), bytes: printed(&map) })
     };
     all.filter(|state| names.contains(&&*state.name)).filter_map(seed).collect()
@@ -104,9 +115,11 @@ fn node(replies: &Replies) -> Reply {
     if replies.error.is_some() {
         map.extend([bulk(key::FAILURE), Reply::error("LOADING Redis is loading the dataset in memory")]);
     }
+
     for answer in replies.command_replies.iter().filter(|answer| !long.contains(&answer.command)) {
         map.extend([bulk(answer.command.definition().name), (*answer.reply).clone()]);
     }
+
     let flat = |counts: &[(u16, Reply)]| {
         counts
             .iter()
@@ -115,6 +128,7 @@ fn node(replies: &Replies) -> Reply {
             .collect::<Vec<_>>()
     };
     map.extend([bulk(key::KEY_COUNTS), Reply::Array(flat(&replies.slot_key_counts))]);
+
     if let Ok(count) = &replies.full_key_count {
         let number = |number: u64| Reply::Int(i64::try_from(number).unwrap());
         let counts: Vec<_> = count.keys_by_slot.iter().map(|(slot, keys)| (*slot, number(*keys))).collect();
@@ -158,6 +172,7 @@ pub(crate) fn paste() -> Vec<Seed> {
             let wanted = commands.into_iter().take(if number % 10 == 0 { 3 } else { 2 });
             bytes.extend(wanted.filter_map(|command| text(node, command)).flatten());
         }
+
         seeds.push(Seed { name: format!("{}-{}", state.server, state.name), bytes });
     }
     seeds
@@ -180,6 +195,7 @@ fn files(dir: &str) -> Vec<Seed> {
     let mut paths: Vec<_> =
         fs::read_dir(dir).into_iter().flatten().map(|entry| entry.unwrap().path()).collect();
     paths.sort();
+
     let seed = |path: &Path| Seed {
         name: path.file_name().unwrap().to_string_lossy().into_owned(),
         bytes: fs::read(path).unwrap(),

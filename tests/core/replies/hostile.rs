@@ -1,4 +1,4 @@
-//! Whatever text a node says of itself: the exposition stays one, and of bounded size.
+//! Whatever text a node reports about itself, the exposition stays valid and of bounded size.
 
 use crate::common::analyzed_replies::{analyze_replies, exposition, samples};
 use crate::common::hostile::{bytes, put, replies_with, strange_texts};
@@ -14,20 +14,22 @@ const LONGEST: usize = 261;
 fn no_text_breaks_the_exposition() {
     let calm = Cluster::healthy(2, 1).replies();
     let calm = samples(&analyze_replies(&calm, AddressTranslator::default(), 2)).series();
+
     for text in strange_texts() {
         for prefer_hostnames in [false, true] {
             let naming = AddressTranslator { prefer_hostnames, ..AddressTranslator::default() };
             let result = analyze_replies(&replies_with(&text), naming, 2);
             let samples = samples(&result);
+
             let shown = String::from_utf8_lossy(&text[..text.len().min(40)]).into_owned();
             assert_eq!(samples.value("rediscluster_slots_covered", &[]), 16384.0, "{shown}");
             assert_eq!(samples.sum("rediscluster_node_up", &[]), 4.0, "{shown}");
             assert!(samples.series() < calm + 4 * 40, "{shown}: {} series", samples.series());
+
             for name in ["node_info", "node_latency_event_max_seconds", "node_command_calls_total", "node_up"]
             {
                 for (labels, _) in samples.all(&format!("rediscluster_{name}"), &[]) {
-                    let longest = labels.values().map(String::len).max();
-                    assert!(longest <= Some(LONGEST), "{name}: {labels:?}");
+                    assert!(labels.values().all(|value| value.len() <= LONGEST), "{name}: {labels:?}");
                 }
             }
         }
@@ -38,6 +40,7 @@ fn no_text_breaks_the_exposition() {
 fn a_text_comes_back_as_it_was_said() {
     let zone = "a \"b\" \\c\\ {d} ü";
     let replies = Cluster::healthy(1, 0).info("m1", "availability_zone", zone).replies();
+
     let samples = samples(&analyze_replies(&replies, AddressTranslator::default(), 1));
     assert_eq!(samples.label("rediscluster_node_info", &[], "availability_zone"), zone);
 }
@@ -46,19 +49,24 @@ fn a_text_comes_back_as_it_was_said() {
 fn a_node_that_names_without_end_is_cut_off() {
     let most = 2048;
     let mut replies = Cluster::healthy(1, 0).replies();
-    let (mut cluster, mut commands) = (bytes(&replies[0], CommandId::ClusterInfo), Vec::new());
+    let mut cluster = bytes(&replies[0], CommandId::ClusterInfo);
+    let mut commands = Vec::new();
     let mut events = Vec::new();
+
     for number in 0..60_000 {
         cluster.extend(format!("cluster_stats_messages_t{number}_sent:1\r\n").into_bytes());
         commands.extend(format!("cmdstat_c{number}:calls=1,usec=1\r\n").into_bytes());
         let name = Reply::Bulk(format!("e{number}").into_bytes());
         events.push(Reply::Array(vec![name, Reply::Int(1), Reply::Int(1), Reply::Int(1)]));
     }
+
     put(&mut replies[0], CommandId::ClusterInfo, Reply::Bulk(cluster));
     put(&mut replies[0], CommandId::CommandStats, Reply::Bulk(commands));
     put(&mut replies[0], CommandId::LatencyLatest, Reply::Array(events));
+
     let result = analyze_replies(&replies, AddressTranslator::default(), 1);
     let samples = samples(&result);
+
     for name in ["node_bus_messages_sent_total", "node_command_calls_total", "node_latency_event_max_seconds"]
     {
         assert_eq!(samples.all(&format!("rediscluster_{name}"), &[]).count(), most, "{name}");

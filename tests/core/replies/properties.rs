@@ -48,16 +48,20 @@ fn assert_same_slots(set: &SlotSet, naive: &[bool; 16384]) -> Result<(), TestCas
     prop_assert_eq!(set.iter().collect::<Vec<_>>(), &slots[..]);
     prop_assert_eq!(set.len() as usize, slots.len());
     prop_assert_eq!(set.is_empty(), slots.is_empty());
+
     for slot in [0, 1, 63, 64, 8191, 8192, 16383] {
         prop_assert_eq!(set.contains(slot), naive[usize::from(slot)]);
     }
-    prop_assert!(!set.contains(16384) && !set.contains(u16::MAX));
+    prop_assert!(!set.contains(16384));
+    prop_assert!(!set.contains(u16::MAX));
+
     prop_assert_eq!(set.ranges().into_iter().collect::<SlotSet>(), set.clone());
     let text = set.to_string();
     let words = text.split(' ').filter(|word| !word.is_empty());
     let read = words.map(|word| word.split_once('-').unwrap_or((word, word)));
     let read: SlotSet = read.map(|(first, last)| (first.parse().unwrap(), last.parse().unwrap())).collect();
     prop_assert_eq!(&read, set);
+
     // Ranges are maximal: no two are adjacent.
     prop_assert!(set.ranges().windows(2).all(|pair| pair[0].1 + 1 < pair[1].0));
     Ok(())
@@ -68,14 +72,20 @@ proptest! {
 
     #[test]
     fn slot_set_behaves_like_a_set_of_slots(a in ranges(), b in ranges()) {
-        let (left, right) = (naive_slots(&a), naive_slots(&b));
-        let (set, other): (SlotSet, SlotSet) = (a.into_iter().collect(), b.into_iter().collect());
+        let left = naive_slots(&a);
+        let right = naive_slots(&b);
+        let set: SlotSet = a.into_iter().collect();
+        let other: SlotSet = b.into_iter().collect();
+
         assert_same_slots(&set, &left)?;
         assert_same_slots(&set.union(&other), &std::array::from_fn(|slot| left[slot] || right[slot]))?;
         assert_same_slots(&set.intersection(&other), &std::array::from_fn(|slot| left[slot] && right[slot]))?;
         assert_same_slots(&set.difference(&other), &std::array::from_fn(|slot| left[slot] && !right[slot]))?;
+
         let mut one_by_one = SlotSet::new();
-        (0..16384).filter(|slot| left[usize::from(*slot)]).for_each(|slot| one_by_one.insert(slot));
+        for slot in (0..16384).filter(|slot| left[usize::from(*slot)]) {
+            one_by_one.insert(slot);
+        }
         prop_assert_eq!(one_by_one, set);
     }
 }
@@ -129,15 +139,18 @@ fn print_row(row: &NodeRow, myself: Option<&[OpenSlot]>, link_down: bool, times:
     ];
     let flags: Vec<&str> = flags.iter().filter(|(is, _)| *is).map(|(_, flag)| *flag).collect();
     let flags = if flags.is_empty() { "noflags".to_owned() } else { flags.join(",") };
+
     let (host, port) = row.address.as_ref().map_or(("", 0), |address| (&*address.host, address.port));
     let hostname = row.hostname.as_ref().map(|name| format!(",{name}")).unwrap_or_default();
     let primary = row.primary.map_or("-".to_owned(), |id| id.to_string());
     let link = if link_down { "disconnected" } else { "connected" };
     let (ping, pong) = times;
+
     let mut line = format!(
         "{} {host}:{port}@{}{hostname} {flags} {primary} {ping} {pong} {} {link}",
         row.id, row.bus_port, row.config_epoch
     );
+
     for word in row.slots.to_string().split(' ').filter(|word| !word.is_empty()) {
         line.push_str(&format!(" {word}"));
     }
@@ -209,6 +222,7 @@ proptest! {
             .into_iter()
             .map(|(bytes, (row, down, times))| (NodeRow { id: id(bytes), ..row }, down, times))
             .collect();
+
         let myself = chosen.index(rows.len());
         let lines: Vec<String> = rows
             .iter()
@@ -217,8 +231,10 @@ proptest! {
                 print_row(row, (at == myself).then_some(&open[..]), *down && at != myself, *times)
             })
             .collect();
+
         let mut tables = ParseCache::default();
         let read = parse_node_table(lines.concat(), &mut tables);
+
         let expected: Vec<_> = rows.iter().map(|(row, _, _)| row.clone()).collect();
         prop_assert_eq!(&read.table.rows, &expected);
         prop_assert_eq!(read.myself, rows[myself].0.id);
@@ -232,11 +248,13 @@ proptest! {
         turned.rotate_left(turn.index(rows.len()));
         let other = other.index(rows.len());
         prop_assume!(!is_bare(&rows[myself].0) && !is_bare(&turned[other].0));
+
         let lines: String = turned
             .iter()
             .enumerate()
             .map(|(at, (row, _, _))| print_row(row, (at == other).then_some(&[]), false, (1, 2)))
             .collect();
+
         let again = parse_node_table(lines.clone(), &mut tables);
         prop_assert!(Arc::ptr_eq(&again.table, &read.table));
         prop_assert_eq!(parse_node_table(lines, &mut ParseCache::default()), again);
@@ -260,9 +278,12 @@ proptest! {
             8 => changed.config_epoch = other.config_epoch,
             _ => changed.slots = other.slots,
         }
+
         let print = |row: &NodeRow| print_row(row, Some(&[]), false, (0, 0));
         let mut tables = ParseCache::default();
-        let (one, two) = (parse_node_table(print(&row), &mut tables), parse_node_table(print(&changed), &mut tables));
+        let one = parse_node_table(print(&row), &mut tables);
+        let two = parse_node_table(print(&changed), &mut tables);
+
         prop_assert_eq!(one.table == two.table, row == changed);
         prop_assert_eq!(&two.table.rows[..], std::slice::from_ref(&changed));
         prop_assert_eq!(one.table.slot_map_hash == two.table.slot_map_hash, row.slots == changed.slots);

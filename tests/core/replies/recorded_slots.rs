@@ -16,13 +16,13 @@ fn samples(state: &State) -> BTreeMap<String, f64> {
     let at = replies.iter().map(|replies| replies.queried_at).max().unwrap();
     let interval = Duration::from_secs(5);
     let setup = AnalysisSettings { cluster: Arc::from("c"), interval, ..AnalysisSettings::default() };
+
     let result =
         poll_result::analyze(&setup, &replies, &mut History::default(), at, Duration::from_millis(5));
+    let text = metrics::encode(&[Arc::new(result)], at, ExpositionFormat::OpenMetrics);
+
     let mut samples = BTreeMap::new();
-    for line in metrics::encode(&[Arc::new(result)], at, ExpositionFormat::OpenMetrics)
-        .lines()
-        .filter(|line| !line.starts_with('#'))
-    {
+    for line in text.lines().filter(|line| !line.starts_with('#')) {
         let (series, value) = line.rsplit_once(' ').unwrap();
         let series = series.replace("redis_cluster=\"c\",", "").replace("{redis_cluster=\"c\"}", "");
         let twice = samples.insert(series, value.parse().unwrap());
@@ -52,7 +52,10 @@ const DIFFERING: [(&str, &str); 7] = [
 #[test]
 fn slot_metrics_are_those_of_the_recording() {
     let mut differing = BTreeSet::new();
-    let (mut contested, mut uncovered, mut open) = (0, 0, 0);
+    let mut contested = 0;
+    let mut uncovered = 0;
+    let mut open = 0;
+
     for state in captures::states() {
         let samples = samples(&state);
         let value = |series: &str| *samples.get(series).unwrap_or_else(|| panic!("{state}: no {series}"));
@@ -63,8 +66,11 @@ fn slot_metrics_are_those_of_the_recording() {
         let observed = &state.truth["observed"];
 
         let claims = observed["slots_claimed_by_two_masters_in_their_own_view"].as_object();
-        let claims = claims.into_iter().flatten().map(|(_, text)| slots(text.as_str().unwrap()));
-        let claims = claims.fold(SlotSet::new(), |all, slots| all.union(&slots)).len();
+        let mut claimed_twice = SlotSet::new();
+        for (_, text) in claims.into_iter().flatten() {
+            claimed_twice = claimed_twice.union(&slots(text.as_str().unwrap()));
+        }
+        let claims = claimed_twice.len();
         assert_eq!(count("rediscluster_slots_contested"), f64::from(claims), "{state}");
         contested += usize::from(claims > 0);
 
@@ -77,6 +83,7 @@ fn slot_metrics_are_those_of_the_recording() {
         let unclaimed =
             observed["slots_no_answering_master_claims"].as_str().map_or(0, |text| slots(text).len());
         uncovered += usize::from(unclaimed > 0);
+
         let Some(covered) = samples.get("rediscluster_slots_covered").copied() else {
             assert!(is_unknown, "{state}");
             continue;
@@ -84,13 +91,16 @@ fn slot_metrics_are_those_of_the_recording() {
         if covered != f64::from(16384 - unclaimed) {
             differing.insert(state.name.clone());
         }
+
         let reasons =
             samples.iter().filter(|(series, _)| series.starts_with("rediscluster_slots_uncovered{"));
         let reasons: Vec<f64> = reasons.map(|(_, slots)| *slots).collect();
         assert_eq!(reasons.len(), 6, "{state}");
         assert_eq!(covered + reasons.iter().sum::<f64>(), 16384.0, "{state}");
     }
+
     assert_eq!(differing, DIFFERING.iter().map(|(state, _)| (*state).to_owned()).collect());
-    assert_eq!((contested, uncovered), (28, 64));
+    assert_eq!(contested, 28);
+    assert_eq!(uncovered, 64);
     assert!(open > 30, "{open} states with open slots");
 }

@@ -16,6 +16,7 @@ fn parse_snapshots(cluster: &Cluster) -> BTreeMap<String, NodeSnapshot> {
     let replies = cluster.replies();
     let read = |(name, replies)| (name, parse::parse_replies(replies, &mut tables));
     let snapshots: BTreeMap<_, _> = cluster.names().into_iter().zip(&replies).map(read).collect();
+
     for (name, snapshot) in &snapshots {
         if let Ok(view) = &snapshot.cluster_nodes {
             assert_eq!(view.myself, cluster.id(name), "{name}");
@@ -36,22 +37,27 @@ fn state_ok(snapshot: &NodeSnapshot) -> bool {
 fn healthy_cluster_replies_to_everything_and_agrees() {
     for (primaries, replicas) in [(3, 1), (3, 0), (5, 3)] {
         let cluster = Cluster::healthy(primaries, replicas);
+
         let snapshots = parse_snapshots(&cluster);
         assert_eq!(snapshots.len(), usize::from(primaries * (1 + replicas)));
+
         let first = &snapshots["m1"];
         let mut owned = SlotSet::new();
         for (name, node) in &snapshots {
             node.query_result.clone().unwrap();
             let view = node.cluster_nodes.as_ref().unwrap();
             assert_eq!(view.table, first.cluster_nodes.as_ref().unwrap().table, "{name}");
-            assert!(view.open_slots.is_empty() && view.disconnected_peers.is_empty(), "{name}");
+            assert!(view.open_slots.is_empty(), "{name}");
+            assert!(view.disconnected_peers.is_empty(), "{name}");
             assert!(state_ok(node), "{name}");
+
             assert_eq!(node.cluster_info.as_ref().unwrap().known_nodes, snapshots.len() as u64);
             assert_eq!(node.cluster_info.as_ref().unwrap().size, u64::from(primaries));
             assert_eq!(node.bus_links.as_ref().unwrap().inbound, snapshots.len() as u64 - 1);
             assert_eq!(node.settings.as_ref().unwrap().0.len(), QUERIED_SETTINGS.len());
             assert_eq!(node.clock_reading.as_ref().unwrap().server.0, node.queried_at.0);
             assert_eq!(node.migration_log, Err(CommandError::Unsupported));
+
             let replication = node.replication.as_ref().unwrap();
             let own = view.own_row().unwrap();
             assert_eq!(own.role, Some(replication.role), "{name}");
@@ -61,6 +67,7 @@ fn healthy_cluster_replies_to_everything_and_agrees() {
             assert!(owned.intersection(&own.slots).is_empty(), "{name}");
             owned = owned.union(&own.slots);
         }
+
         assert_eq!(owned, SlotSet::all());
     }
 }
@@ -69,8 +76,10 @@ fn healthy_cluster_replies_to_everything_and_agrees() {
 fn replicas_share_the_shard_and_history_of_their_primary() {
     let cluster = Cluster::healthy(2, 2);
     let snapshots = parse_snapshots(&cluster);
+
     let shard = |name: &str| snapshots[name].shard_id.clone().unwrap();
     let replid = |name: &str| snapshots[name].replication.clone().unwrap().replid;
+
     assert_eq!(shard("m1"), shard("r1_2"));
     assert_ne!(shard("m1"), shard("m2"));
     assert_eq!(replid("m2"), replid("r2_1"));
@@ -86,7 +95,9 @@ fn failed_processes_have_the_right_error() {
         .busy("r1")
         .refuse("r2", CommandId::ConfigGet, "NOPERM no")
         .hide("r3");
+
     let snapshots = parse_snapshots(&cluster);
+
     let kind = |name: &str| snapshots[name].query_result.clone().map_err(|error| error.kind());
     assert_eq!(kind("m1"), Err("connect"));
     assert_eq!(kind("m2"), Err("timeout"));
@@ -103,7 +114,9 @@ fn failed_processes_have_the_right_error() {
 #[test]
 fn node_tables_differ_only_where_changed() {
     let cluster = Cluster::healthy(3, 1).seen_from("m2", "m1", FailureFlag::Pfail).claims("r1", 0..=99);
+
     let seen = parse_snapshots(&cluster);
+
     assert_eq!(row(&cluster, &seen["m2"], "m1").failure_flag, FailureFlag::Pfail);
     assert_eq!(row(&cluster, &seen["m3"], "m1").failure_flag, FailureFlag::NotFlagged);
     assert_eq!(seen["m2"].cluster_info.as_ref().unwrap().lines.text("cluster_slots_pfail"), Some("5461"));
@@ -111,6 +124,7 @@ fn node_tables_differ_only_where_changed() {
     assert_eq!(row(&cluster, &seen["r1"], "r1").role, Some(Role::Primary));
     assert_eq!(seen["r1"].replication.as_ref().unwrap().role, Role::Primary);
     assert_eq!(row(&cluster, &seen["m1"], "r1").role, Some(Role::Replica));
+
     assert_eq!(
         seen["m3"].cluster_nodes.as_ref().unwrap().table,
         seen["m1"].cluster_nodes.as_ref().unwrap().table
@@ -120,13 +134,16 @@ fn node_tables_differ_only_where_changed() {
 #[test]
 fn majority_flags_fail_and_minority_flags_pfail_in_a_partition() {
     let cluster = Cluster::healthy(3, 1).split(&["m1", "r2"]);
+
     let seen = parse_snapshots(&cluster);
+
     assert_eq!(row(&cluster, &seen["m2"], "m1").failure_flag, FailureFlag::Fail);
     assert_eq!(row(&cluster, &seen["r3"], "r2").failure_flag, FailureFlag::Fail);
     assert_eq!(row(&cluster, &seen["m1"], "m3").failure_flag, FailureFlag::Pfail);
     assert_eq!(row(&cluster, &seen["m1"], "r2").failure_flag, FailureFlag::NotFlagged);
     assert_eq!(seen["m1"].cluster_nodes.as_ref().unwrap().disconnected_peers.len(), 4);
     assert!(!state_ok(&seen["m1"]));
+
     let healed = parse_snapshots(&cluster.claims("r1", 0..=5460));
     assert!(healed["r1"].cluster_nodes.as_ref().unwrap().own_row().unwrap().is_voting_primary());
 }
@@ -134,6 +151,7 @@ fn majority_flags_fail_and_minority_flags_pfail_in_a_partition() {
 #[test]
 fn separated_nodes_are_missing_in_each_others_node_table() {
     let seen = parse_snapshots(&Cluster::healthy(3, 1).strangers(&["m1"]));
+
     assert_eq!(seen["m1"].cluster_nodes.as_ref().unwrap().table.rows.len(), 1);
     assert_eq!(seen["m2"].cluster_nodes.as_ref().unwrap().table.rows.len(), 5);
 }
@@ -142,12 +160,20 @@ fn separated_nodes_are_missing_in_each_others_node_table() {
 fn promoted_replica_owns_the_slots_in_all_node_tables() {
     let dead = Cluster::healthy(3, 1).kill("m1").promote("r1");
     let seen = parse_snapshots(&dead);
-    let (new, old) = (row(&dead, &seen["m3"], "r1"), row(&dead, &seen["m3"], "m1"));
-    assert_eq!((new.role, new.slots.len(), new.config_epoch), (Some(Role::Primary), 5461, 4));
-    assert_eq!((old.role, old.slots.len(), old.failure_flag), (Some(Role::Primary), 0, FailureFlag::Fail));
+
+    let new = row(&dead, &seen["m3"], "r1");
+    let old = row(&dead, &seen["m3"], "m1");
+    assert_eq!(new.role, Some(Role::Primary));
+    assert_eq!(new.slots.len(), 5461);
+    assert_eq!(new.config_epoch, 4);
+    assert_eq!(old.role, Some(Role::Primary));
+    assert_eq!(old.slots.len(), 0);
+    assert_eq!(old.failure_flag, FailureFlag::Fail);
     assert!(state_ok(&seen["m3"]));
+
     let by_request = Cluster::healthy(3, 2).promote("r1_1");
     let seen = parse_snapshots(&by_request);
+
     assert_eq!(row(&by_request, &seen["m3"], "m1").primary, Some(by_request.id("r1_1")));
     assert_eq!(row(&by_request, &seen["m3"], "r1_2").primary, Some(by_request.id("r1_1")));
     assert_eq!(seen["r1_1"].replication.as_ref().unwrap().replicas.len(), 2);
@@ -157,24 +183,31 @@ fn promoted_replica_owns_the_slots_in_all_node_tables() {
 fn migrations_are_visible_with_all_three_mechanisms() {
     let cluster = Cluster::healthy(3, 1).open_slot(100, "m1", "m2").key_count("m1", 100, 40);
     let seen = parse_snapshots(&cluster);
+
     let open = |name: &str| {
         let open = &seen[name].cluster_nodes.as_ref().unwrap().open_slots;
         open.iter().map(|o| (o.slot, o.direction, o.peer)).collect::<Vec<_>>()
     };
+
     assert_eq!(open("m1"), [(100, SlotDirection::Migrating, cluster.id("m2"))]);
     assert_eq!(open("m2"), [(100, SlotDirection::Importing, cluster.id("m1"))]);
     assert_eq!(seen["m1"].slot_key_counts, [(100, 40)]);
+
     for (server, running, done) in
         [(Server::Valkey9, "snapshotting", "success"), (Server::Redis84, "send-bulk-and-stream", "completed")]
     {
         for (state, progress) in [(running, MigrationStatus::Running), (done, MigrationStatus::Succeeded)] {
             let cluster = Cluster::healthy(3, 1).server(server).atomic("m1", "m2", 0..=199, state);
             let seen = parse_snapshots(&cluster);
+
             let [out] = &seen["m1"].migration_log.as_ref().unwrap()[..] else { panic!("one entry") };
             let [into] = &seen["m2"].migration_log.as_ref().unwrap()[..] else { panic!("one entry") };
-            assert_eq!((out.side, into.side), (MigrationSide::Source, MigrationSide::Target));
-            assert_eq!((&out.name, out.status), (&into.name, progress));
-            assert_eq!((out.source, out.target), (Some(cluster.id("m1")), Some(cluster.id("m2"))));
+            assert_eq!(out.side, MigrationSide::Source);
+            assert_eq!(into.side, MigrationSide::Target);
+            assert_eq!(out.name, into.name);
+            assert_eq!(out.status, progress);
+            assert_eq!(out.source, Some(cluster.id("m1")));
+            assert_eq!(out.target, Some(cluster.id("m2")));
             assert_eq!(out.slots.to_string(), "0-199");
             assert_eq!(out.is_open(), progress == MigrationStatus::Running);
             assert_eq!(seen["m3"].migration_log, Ok(Vec::new()));
@@ -197,30 +230,32 @@ fn changed_values_occur_once_and_unmodified() {
         .unassign(0..=100)
         .assign("m2", 200..=300)
         .hostname("m3", "c.example");
+
     let seen = parse_snapshots(&cluster);
+
     let info = seen["m1"].info.as_ref().unwrap();
-    assert_eq!((info.text("used_memory"), info.text("brand_new_field")), (Some("5"), Some("7")));
+    assert_eq!(info.text("used_memory"), Some("5"));
+    assert_eq!(info.text("brand_new_field"), Some("7"));
+
     let mut keys: Vec<_> = info.iter().map(|(key, _)| key).collect();
     let all = keys.len();
     keys.sort_unstable();
     keys.dedup();
     assert_eq!(keys.len(), all, "a key occurs twice");
     assert!(all > 180, "{all} lines");
-    assert!(
-        seen["m1"]
-            .cluster_info
-            .as_ref()
-            .unwrap()
-            .bus_messages()
-            .any(|(kind, _, count)| (kind, count) == ("fail", 9))
-    );
+
+    let cluster_info = seen["m1"].cluster_info.as_ref().unwrap();
+    assert!(cluster_info.bus_messages().any(|(kind, _, count)| kind == "fail" && count == 9));
     assert_eq!(seen["m1"].settings.as_ref().unwrap().get("maxmemory"), Some("123"));
+
     let replication = |name: &str| seen[name].replication.clone().unwrap();
     assert_eq!(replication("m1").replicas[0].acked_offset, 480);
-    assert_eq!((replication("m1").offset, replication("r1").offset), (Some(500), Some(480)));
+    assert_eq!(replication("m1").offset, Some(500));
+    assert_eq!(replication("r1").offset, Some(480));
     assert_eq!(replication("r2").link.unwrap().down_seconds, Some(77));
     assert!(replication("r3").link.unwrap().sync_in_progress);
     assert!(replication("m2").replicas.is_empty());
+
     assert_eq!(row(&cluster, &seen["r1"], "m2").config_epoch, 9);
     assert_eq!(row(&cluster, &seen["r1"], "m1").slots.to_string(), "101-199 301-5460");
     assert_eq!(row(&cluster, &seen["r1"], "m2").slots.to_string(), "200-300 5461-10921");
@@ -232,9 +267,12 @@ fn changed_values_occur_once_and_unmodified() {
 fn renaming_changes_only_ids_and_addresses() {
     let one = Cluster::healthy(3, 1).claims("r1", 0..=9);
     let other = one.clone().renamed(7);
+
     assert_ne!(one.id("m1"), other.id("m1"));
     assert_ne!(one.address("m1"), other.address("m1"));
-    let (before, after) = (parse_snapshots(&one), parse_snapshots(&other));
+
+    let before = parse_snapshots(&one);
+    let after = parse_snapshots(&other);
     for name in one.names() {
         assert_eq!(row(&one, &before["r1"], &name).slots, row(&other, &after["r1"], &name).slots);
         assert_eq!(row(&other, &after["r1"], &name).address, Some(other.address(&name)));

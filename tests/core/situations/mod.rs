@@ -21,8 +21,13 @@ fn list_situations(check: &Check) -> Vec<&'static str> {
     let mut parts = fix.split("\n### ");
     // The steps that end every list are no list of their own.
     let first = parts.next().and_then(|text| text.split(AT_THE_END).next());
-    let plain = first.filter(|text| text.contains("\n1. ")).map(|_| "");
-    plain.into_iter().chain(parts.filter_map(|part| part.lines().next())).collect()
+
+    let mut situations = Vec::new();
+    if first.is_some_and(|text| text.contains("\n1. ")) {
+        situations.push("");
+    }
+    situations.extend(parts.filter_map(|part| part.lines().next()));
+    situations
 }
 
 /// The check whose runbook has the steps for a situation of this check.
@@ -61,14 +66,19 @@ fn the_scenarios_reach_every_situation() {
         println!("skipped: some scenarios are filtered out");
         return;
     }
+
     wait_for_other_tests();
+
     let mut missing = BTreeSet::new();
     for check in CHECKS {
         missing.extend(list_situations(check).into_iter().map(|situation| (check.code, situation)));
     }
+    assert!(!missing.is_empty(), "the runbooks have no situations");
+
     for (code, situation) in list_reached_situations() {
         missing.remove(&(find_runbook(code, situation).unwrap_or(code), situation));
     }
+
     let missing = Vec::from_iter(missing.iter().map(|(code, situation)| format!("{code} {situation}")));
     assert!(
         missing.is_empty(),
@@ -79,8 +89,11 @@ fn the_scenarios_reach_every_situation() {
 #[test]
 fn only_names_and_skips_are_filters() {
     let is_filter = |line: &str| is_filtered(line.split_whitespace().map(str::to_owned));
-    assert!(["", "--quiet --test-threads 2", "--format=json --include-ignored"].map(is_filter) == [false; 3]);
-    assert!(
-        ["memory", "--test-threads 2 memory", "--skip=memory", "--skip memory"].map(is_filter) == [true; 4]
-    );
+
+    for line in ["", "--quiet --test-threads 2", "--format=json --include-ignored"] {
+        assert!(!is_filter(line), "{line}");
+    }
+    for line in ["memory", "--test-threads 2 memory", "--skip=memory", "--skip memory"] {
+        assert!(is_filter(line), "{line}");
+    }
 }

@@ -20,6 +20,7 @@ fn shell_programs_are_found_and_quoted_text_is_text() {
     ] {
         assert!(find_shell_syntax(line).is_some(), "{line}");
     }
+
     for line in [
         "",
         "timeout 5 redis-cli ACL SETUSER 'it'\\''s;app' '+config|get' \"a;b\"",

@@ -45,6 +45,7 @@ fn removed_entries_count_once_on_a_server_that_corrects_the_lag() {
     assert_eq!(poll_counts(&mut cluster, 50, 1100, 0), (1000, 100));
     assert_eq!(poll_counts(&mut cluster, 50, 1300, 0), (1000, 300));
     assert_eq!(poll_counts(&mut cluster, 360, 990, 6), (990, 300));
+
     cluster.reload();
     assert_eq!(poll_counts(&mut cluster, 360, 1040, 6), (1000, 340));
 }

@@ -26,7 +26,7 @@ fn has_groups(key: &WatchedKey) -> bool {
 }
 
 fn has_all_lengths(keys: &[WatchedKey]) -> bool {
-    keys.iter().all(|key| key.length() == Some(LENGTH))
+    !keys.is_empty() && keys.iter().all(|key| key.length() == Some(LENGTH))
 }
 
 #[test]
@@ -88,7 +88,11 @@ fn denied_command_is_tried_with_one_key_in_each_slow_poll() {
         cluster.poll();
         let keys = cluster.poll();
         assert_eq!(cluster.count_calls(command), 1);
-        assert!(keys.iter().all(|key| key.refusals[0].command == command && key.failure.is_none()));
+        assert!(!keys.is_empty());
+        for key in &keys {
+            assert_eq!(key.refusals[0].command, command);
+            assert_eq!(key.failure, None);
+        }
 
         cluster.start_poll(true);
         cluster.finish_poll();
@@ -111,7 +115,11 @@ fn values_of_the_previous_poll_stand_in_for_one_poll_only() {
     let second = cluster.plan.summarize();
 
     assert!(has_all_lengths(&first));
-    assert!(second.iter().all(|key| key.length().is_none() && key.failure == Some(ReadFailure::Late)));
+    assert_eq!(second.len(), 3);
+    for key in &second {
+        assert_eq!(key.length(), None);
+        assert_eq!(key.failure, Some(ReadFailure::Late));
+    }
 }
 
 #[test]
@@ -128,6 +136,7 @@ fn poll_does_not_wait_for_a_node_whose_reads_have_failed() {
 
     assert!(expects_replies(&mut cluster));
     assert!(!expects_replies(&mut cluster));
+
     cluster.poll();
     assert!(expects_replies(&mut cluster));
 }

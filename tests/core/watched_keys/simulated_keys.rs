@@ -24,9 +24,9 @@ pub(super) const LENGTH: u64 = 7;
 
 pub(super) enum Key {
     List,
-    /// A stream with so many consumer groups.
+    /// A stream with this number of consumer groups.
     Stream(usize),
-    /// A stream with one group, whose last delivered entry was added so many seconds after [`NOW`].
+    /// A stream with one group, whose last delivered entry was added `delivered` seconds after [`NOW`].
     Group {
         length: i64,
         read: i64,
@@ -104,6 +104,7 @@ impl SimulatedKeys {
                 self.plan.add_failure(node, &error, self.view.polled_at, &mut OwnReadCounter::default());
                 continue;
             }
+
             let replies = calls.into_iter().map(|call| (call.clone(), self.reply_to(&call))).collect();
             self.plan.add_replies(node, replies, &self.view, server_time, &mut OwnReadCounter::default());
         }

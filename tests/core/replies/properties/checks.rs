@@ -18,7 +18,9 @@ use crate::common::analyzed_replies::analyze_replies;
 use crate::common::simulated_cluster::{Cluster, Server};
 
 fn poll(replies: &[Replies], polls: u32) -> Arc<PollResult> {
-    analyze_replies(replies, AddressTranslator::default(), polls)
+    let result = analyze_replies(replies, AddressTranslator::default(), polls);
+    assert!(!result.check_results.is_empty());
+    result
 }
 
 fn firing(result: &PollResult) -> Vec<&'static str> {
@@ -71,24 +73,30 @@ proptest! {
         // order must be the same under the other names.
         let id_sorts_first = |cluster: &Cluster| cluster.id("r3").to_string() < cluster.address("m1").to_string();
         prop_assume!(id_sorts_first(&renamed) == id_sorts_first(&cluster));
+
         let mut names = BTreeMap::new();
         for name in cluster.names() {
             names.insert(renamed.id(&name).to_string(), cluster.id(&name).to_string());
             names.insert(renamed.address(&name).to_string(), cluster.address(&name).to_string());
-            names.insert(format!("{}", renamed.address(&name).host), format!("{}", cluster.address(&name).host));
+            names.insert(renamed.address(&name).host.to_string(), cluster.address(&name).host.to_string());
         }
-        // Lists in the order of ids have another order now: compare the sorted words.
+
+        // Lists in the order of ids have another order after the renaming, so the sorted words are compared.
         let sorted = |text: String| {
-            let mut words: Vec<String> = text.split([' ', ',', '"', '[', ']', '(', ')', '{', '}']).map(str::to_owned).collect();
+            let separators = [' ', ',', '"', '[', ']', '(', ')', '{', '}'];
+            let mut words: Vec<String> = text.split(separators).map(str::to_owned).collect();
             words.sort();
             words
         };
-        for (one, other) in result_lines(&poll(&cluster.replies(), 2)).into_iter().zip(result_lines(&poll(&renamed.replies(), 2))) {
-            let mut other = other;
-            // Longest first, because 10.9.0.1 is a part of 10.9.0.12.
-            let mut pairs: Vec<_> = names.iter().collect();
-            pairs.sort_by_key(|(new, _)| std::cmp::Reverse(new.len()));
-            for (new, old) in pairs {
+        // Longest first, because 10.9.0.1 is a part of 10.9.0.12.
+        let mut pairs: Vec<_> = names.iter().collect();
+        pairs.sort_by_key(|(new, _)| std::cmp::Reverse(new.len()));
+
+        let before = result_lines(&poll(&cluster.replies(), 2));
+        let after = result_lines(&poll(&renamed.replies(), 2));
+
+        for (one, mut other) in before.into_iter().zip(after) {
+            for (new, old) in &pairs {
                 other = other.replace(new.as_str(), old);
             }
             prop_assert_eq!(sorted(other), sorted(one));
@@ -99,20 +107,24 @@ proptest! {
     fn unreachable_node_clears_no_check_that_needs_a_majority(cluster in scenario(), hidden in 0..6usize) {
         let whole = poll(&cluster.replies(), 2);
         let name = &cluster.names()[hidden];
+
         let mut replies = cluster.replies();
         let gone = QueryError::Connect("Connection refused".to_owned());
         let one = &mut replies[hidden];
         *one = Replies::from_error(one.target.clone(), one.queried_at, one.duration, gone);
         let less = poll(&replies, 2);
+
         // Nothing is known about a node that does not reply and that no node table contains.
         prop_assume!(less.view.members.iter().any(|member| member.id == cluster.id(name)));
+
         let label = cluster.address(name).to_string();
         let reports = |check_result: &CheckResult| {
             check_result.state.findings().iter().any(|f| f.subject.nodes.iter().any(|node| **node == *label))
         };
         let reported = less.check_results.iter().any(reports);
         for (before, after) in whole.check_results.iter().zip(&less.check_results) {
-            let cleared = before.check.required_replies == RequiredReplies::Majority && is_firing(before) && after.state == CheckState::Clear;
+            let needs_majority = before.check.required_replies == RequiredReplies::Majority;
+            let cleared = needs_majority && is_firing(before) && after.state == CheckState::Clear;
             prop_assert!(!cleared || reported, "{} without {}: {:?}", before.check.code, name, before.state);
         }
     }

@@ -49,14 +49,18 @@ fn cases() -> impl Strategy<Value = Case> {
         let healthy = Cluster::healthy(primaries, replicas);
         let names = healthy.names().into_iter().filter(|name| name.starts_with('r'));
         let faults: BTreeMap<String, Fault> = names.zip(faults).collect();
-        let cluster = faults.iter().fold(healthy, |cluster, (name, fault)| match fault {
-            Fault::None => cluster,
-            Fault::NoFailover => cluster.everywhere(name, |row| row.nofailover = true),
-            Fault::OldData => cluster.link(name, Link::Down { seconds: 100_000 }),
-            Fault::NewlyDown => cluster.link(name, Link::Down { seconds: 1 }),
-            Fault::Loading => cluster.loading(name),
-            Fault::Dead => cluster.kill(name).seen_by_all(name, FailureFlag::Fail),
-        });
+
+        let mut cluster = healthy;
+        for (name, fault) in &faults {
+            cluster = match fault {
+                Fault::None => cluster,
+                Fault::NoFailover => cluster.everywhere(name, |row| row.nofailover = true),
+                Fault::OldData => cluster.link(name, Link::Down { seconds: 100_000 }),
+                Fault::NewlyDown => cluster.link(name, Link::Down { seconds: 1 }),
+                Fault::Loading => cluster.loading(name),
+                Fault::Dead => cluster.kill(name).seen_by_all(name, FailureFlag::Fail),
+            };
+        }
         Case { cluster, faults }
     })
 }
@@ -88,9 +92,11 @@ fn uncovered_after(case: &Case, cluster: &Cluster, stopped: &[String]) -> u32 {
     let is_alive = |name: &String| !stopped.contains(name) && case.faults.get(name) != Some(&Fault::Dead);
     let names = cluster.names();
     let row = |name: &String| cluster.seen(name, name);
+
     let owners: Vec<&String> =
         names.iter().filter(|name| row(name).primary.is_none() && !row(name).slots.is_empty()).collect();
     let has_quorum = owners.iter().filter(|name| is_alive(name)).count() * 2 > owners.len();
+
     let can_take_over = |name: &&String| {
         let is_fit = matches!(case.faults.get(*name), None | Some(Fault::None | Fault::NewlyDown));
         is_alive(name) && is_fit
@@ -99,6 +105,7 @@ fn uncovered_after(case: &Case, cluster: &Cluster, stopped: &[String]) -> u32 {
         let mut replicas = names.iter().filter(|name| row(name).primary.as_ref() == Some(owner));
         has_quorum && replicas.any(|name| can_take_over(&name))
     };
+
     let is_lost = |owner: &&&String| !is_alive(owner) && !has_successor(owner);
     owners.iter().filter(is_lost).map(|owner| row(owner).slots.len()).sum()
 }
@@ -112,7 +119,9 @@ proptest! {
     ) {
         let names = case.cluster.names();
         let stopped: Vec<String> = chosen.iter().filter_map(|index| names.get(*index).cloned()).collect();
+
         let answer = ok_to_stop(&case.cluster, &stopped);
+
         let uncovered = uncovered_after(&case, &case.cluster, &stopped);
         let has = |code: &str| answer.reasons.iter().any(|reason| reason.code == code);
         match answer.verdict() {
@@ -120,14 +129,20 @@ proptest! {
             // The opposite: an outage that is predicted happens.
             Answer::No if has("quorum_lost") => prop_assert!(uncovered > 0, "{:?}: {:#?}", stopped, answer),
             Answer::No if !has("owner_lost") => prop_assert_eq!(uncovered, 0, "{:?}: {:#?}", stopped, answer),
-            Answer::No => {}
+            Answer::No => {
+                let stops_primary = stopped.iter().any(|name| name.starts_with('m'));
+                prop_assert!(stops_primary, "{:?}: {:#?}", stopped, answer);
+            }
             Answer::CannotTell => prop_assert!(false, "{:?}: {:#?}", stopped, answer),
         }
+
         if !answer.handovers.is_empty() {
-            let handed_over = answer.handovers.iter().fold(case.cluster.clone(), |cluster, handover| {
-                let replica = name_of(&cluster, &handover.to);
-                cluster.promote(&replica)
-            });
+            let mut handed_over = case.cluster.clone();
+            for handover in &answer.handovers {
+                let replica = name_of(&handed_over, &handover.to);
+                handed_over = handed_over.promote(&replica);
+            }
+
             let after = ok_to_stop(&handed_over, &stopped);
             prop_assert_eq!(after.verdict(), Answer::Yes, "{:?}: {:#?}", stopped, after);
             prop_assert_eq!(uncovered_after(&case, &handed_over, &stopped), 0);
@@ -139,32 +154,41 @@ proptest! {
         let result = poll(&case.cluster);
         let all: Vec<usize> = (0..result.view.members.len()).collect();
         let RestartPlan { steps, blocked } = plan_restart(&result, &all);
-        let (mut cluster, mut restarted) = (case.cluster.clone(), Vec::new());
+
+        let mut cluster = case.cluster.clone();
+        let mut restarted = Vec::new();
         for step in steps {
             match step {
                 RestartStep::Restart(nodes) => {
                     let names: Vec<String> = nodes.iter().map(|node| name_of(&cluster, &node.node)).collect();
                     let answer = ok_to_stop(&cluster, &names);
                     prop_assert_eq!(answer.verdict(), Answer::Yes, "{:?}: {:#?}", names, answer);
-                    // They start again and catch up.
-                    cluster = names.iter().fold(cluster, |cluster, name| cluster.started(name));
+
+                    // The nodes start again and catch up.
+                    for name in &names {
+                        cluster = cluster.started(name);
+                    }
                     restarted.extend(names);
                 }
                 RestartStep::HandOver(handover) => {
-                    let (from, to) = (name_of(&cluster, &handover.from), name_of(&cluster, &handover.to));
+                    let from = name_of(&cluster, &handover.from);
+                    let to = name_of(&cluster, &handover.to);
                     let answer = ok_to_stop(&cluster, std::slice::from_ref(&from));
                     prop_assert_eq!(answer.handovers.len(), 1, "{} to {}: {:#?}", from, to, answer);
                     cluster = cluster.promote(&to);
                 }
             }
         }
+
         let is_blocked = |name: &String| {
             let label = case.cluster.address(name).to_string();
             blocked.iter().any(|answer| answer.nodes.iter().any(|node| **node == *label))
         };
         let has_replica = |name: &String| {
-            case.cluster.names().iter().any(|other| case.cluster.seen(other, other).primary.as_ref() == Some(name))
+            let follows = |other: &String| case.cluster.seen(other, other).primary.as_ref() == Some(name);
+            case.cluster.names().iter().any(follows)
         };
+
         for name in case.cluster.names() {
             let times = restarted.iter().filter(|other| **other == name).count();
             prop_assert_eq!(times, usize::from(!is_blocked(&name)), "{}", name);

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::select;
-use redis_cluster_exporter::commands::{CommandId, Replies};
+use redis_cluster_exporter::commands::{CommandId, CommandReply, Replies};
 use redis_cluster_exporter::model::address::AddressTranslator;
 use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
 use redis_cluster_exporter::model::cluster_view::ClusterView;
@@ -43,16 +43,19 @@ fn apply_change(cluster: Cluster, number: usize) -> Cluster {
 }
 
 pub(super) fn scenario() -> impl Strategy<Value = Cluster> {
-    vec(0..CHANGE_COUNT, 0..4)
-        .prop_map(|changes| changes.into_iter().fold(Cluster::healthy(3, 1), apply_change))
+    vec(0..CHANGE_COUNT, 0..4).prop_map(|changes| {
+        let mut cluster = Cluster::healthy(3, 1);
+        for number in changes {
+            cluster = apply_change(cluster, number);
+        }
+        cluster
+    })
 }
 
 /// Rotates the lines of CLUSTER NODES.
 fn rotate_node_lines(mut replies: Replies, by: usize) -> Replies {
-    let nodes = |answer: &&mut redis_cluster_exporter::commands::CommandReply| {
-        answer.command == CommandId::ClusterNodes
-    };
-    if let Some(answer) = replies.command_replies.iter_mut().find(nodes)
+    let is_node_table = |answer: &&mut CommandReply| answer.command == CommandId::ClusterNodes;
+    if let Some(answer) = replies.command_replies.iter_mut().find(is_node_table)
         && let Some(text) = answer.reply.text()
     {
         let mut lines: Vec<&str> = text.lines().collect();
@@ -72,10 +75,12 @@ fn add_unknown_fields(mut replies: Replies, at: usize, names: &[String]) -> Repl
                 let mut lines: Vec<String> = text.lines().map(add_values).collect();
                 let first = usize::from(lines.first().is_some_and(|line| line.starts_with('#')));
                 let place = first + at % (lines.len() - first);
+
                 for name in names {
                     lines.insert(place, format!("future_{name}:{name}=1,x=:,"));
                     lines.insert(place, format!("future_{name}_count:18446744073709551616"));
                 }
+
                 lines.push(format!("# Future {at}"));
                 lines.extend(names.iter().map(|name| format!("future_section_{name}:1")));
                 Reply::Bulk((lines.join("\r\n") + "\r\n").into_bytes())
@@ -121,7 +126,8 @@ fn add_values(line: &str) -> String {
 
 /// Number of slots that two or more nodes claim, each in its own node table.
 fn conflicting_slots(cluster: &Cluster, viewers: &[String]) -> u32 {
-    let (mut once, mut twice) = (SlotSet::new(), SlotSet::new());
+    let mut once = SlotSet::new();
+    let mut twice = SlotSet::new();
     for row in viewers.iter().map(|name| cluster.seen(name, name)).filter(|row| row.primary.is_none()) {
         twice = twice.union(&once.intersection(&row.slots));
         once = once.union(&row.slots);
@@ -137,6 +143,7 @@ fn groups_by_pairs(view: &ClusterView) -> Vec<Vec<usize>> {
         let row = view.members[viewer].cluster_nodes().and_then(|own| own.table.row(view.members[seen].id));
         row.is_some_and(|row| row.failure_flag == FailureFlag::NotFlagged)
     };
+
     let mut least: BTreeMap<usize, usize> = told.iter().map(|at| (*at, *at)).collect();
     for _ in &told {
         for (a, b) in told.iter().flat_map(|a| told.iter().map(move |b| (*a, *b))) {
@@ -146,8 +153,12 @@ fn groups_by_pairs(view: &ClusterView) -> Vec<Vec<usize>> {
             }
         }
     }
+
     let mut groups: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
-    least.iter().for_each(|(at, least)| groups.entry(*least).or_default().push(*at));
+    for (at, least) in &least {
+        groups.entry(*least).or_default().push(*at);
+    }
+
     let mut groups: Vec<Vec<usize>> = groups.into_values().collect();
     groups.sort_by_key(|group| (std::cmp::Reverse(group.len()), group[0]));
     groups
@@ -161,8 +172,12 @@ proptest! {
         cluster in scenario(), order in Just(Vec::from_iter(0..6usize)).prop_shuffle(), by in 0..6usize,
     ) {
         let replies = cluster.replies();
-        let shuffled: Vec<_> = order.into_iter().map(|at| rotate_node_lines(replies[at].clone(), by + at)).collect();
-        prop_assert_eq!(exposition_of(&shuffled), exposition_of(&replies));
+        let shuffled: Vec<_> =
+            order.into_iter().map(|at| rotate_node_lines(replies[at].clone(), by + at)).collect();
+
+        let expected = exposition_of(&replies);
+        prop_assert!(!expected.is_empty());
+        prop_assert_eq!(exposition_of(&shuffled), expected);
     }
 
     #[test]
@@ -176,10 +191,14 @@ proptest! {
         if server != Server::Redis72 {
             cluster = cluster.atomic("m1", "m2", 0..=9, "snapshotting");
         }
+
         let replies = cluster.replies();
         let newer: Vec<_> =
             replies.iter().map(|replies| add_unknown_fields(replies.clone(), at, &names)).collect();
-        prop_assert_eq!(exposition_of(&newer), exposition_of(&replies));
+
+        let expected = exposition_of(&replies);
+        prop_assert!(!expected.is_empty());
+        prop_assert_eq!(exposition_of(&newer), expected);
     }
 
     #[test]
@@ -189,10 +208,12 @@ proptest! {
         server in select(vec![Server::Redis72, Server::Redis84, Server::Valkey9]),
     ) {
         let cluster = Cluster::healthy(primaries, replicas).server(server);
+
         let samples = samples(&analyze_replies(&cluster.replies(), AddressTranslator::default(), 2));
         let value = |name: &str| samples.value(&format!("rediscluster_{name}"), &[]) as u16;
         let sum = |name: &str| samples.sum(&format!("rediscluster_{name}"), &[]) as u16;
         let nodes = primaries * (1 + replicas);
+
         for (name, expected) in [
             ("up", 1),
             ("nodes_known", nodes),
@@ -211,6 +232,7 @@ proptest! {
         ] {
             prop_assert_eq!(value(name), expected, "{}", name);
         }
+
         for (name, expected) in [
             ("slots_uncovered", 0),
             ("slots_open", 0),
@@ -227,27 +249,33 @@ proptest! {
     fn other_ids_and_addresses_change_only_labels(cluster in scenario(), number in 1..200u64) {
         // Multiples of 256: smaller seeds give one name the id of another.
         let renamed = cluster.renamed_in_order(number * 256);
-        let names: BTreeMap<String, String> = cluster
-            .names()
-            .iter()
-            .flat_map(|name| {
-                let ids = (renamed.id(name).to_string(), cluster.id(name).to_string());
-                [ids, (renamed.address(name).host.to_string(), cluster.address(name).host.to_string())]
-            })
-            .collect();
+        let mut names = BTreeMap::new();
+        for name in cluster.names() {
+            names.insert(renamed.id(&name).to_string(), cluster.id(&name).to_string());
+            names.insert(renamed.address(&name).host.to_string(), cluster.address(&name).host.to_string());
+        }
+
         let mut text = exposition_of(&renamed.replies());
         for (new, old) in &names {
             // The texts of alerts name nodes, too, and their files have the beginning of an id.
             text = text.replace(new, old).replace(&format!("keys-{new:.8}"), &format!("keys-{old:.8}"));
         }
+
         // A node without an address is shown by its id, so its lines have another position.
         let before = exposition_of(&cluster.replies());
-        // A shard without an id of its own has the smallest node id, which is that of another node now.
+        // A shard without an id of its own has the smallest node id, which is that of another node after the renaming.
         let lines = |text: &str| {
-            let masked = names.values().fold(text.to_owned(), |text, id| text.replace(&format!("shard=\"{id}"), ""));
+            let mut masked = text.to_owned();
+            for id in names.values() {
+                masked = masked.replace(&format!("shard=\"{id}"), "");
+            }
             masked.lines().map(str::to_owned).collect::<BTreeSet<String>>()
         };
-        let (before, after) = (lines(&before), lines(&text));
+
+        let before = lines(&before);
+        let after = lines(&text);
+        prop_assert!(!before.is_empty());
+
         let differing: Vec<_> = before.symmetric_difference(&after).collect();
         prop_assert!(differing.is_empty(), "{:#?}", differing);
     }
@@ -256,23 +284,28 @@ proptest! {
     fn slot_conflict_remains_while_two_claimants_reply(cluster in scenario(), hidden in 0..6usize) {
         let names = cluster.names();
         let mut replies = cluster.replies();
-        let mut replying = Vec::new();
         let gone = QueryError::Connect("Connection refused".to_owned());
         replies[hidden] = Replies::from_error(
             replies[hidden].target.clone(), replies[hidden].queried_at, replies[hidden].duration, gone,
         );
+
         let result = analyze_replies(&replies, AddressTranslator::default(), 1);
+
+        let mut replying = Vec::new();
         for (name, replies) in names.iter().zip(&replies) {
-            let told = replies.reply_to(CommandId::ClusterNodes).is_some_and(|answer| answer.reply.text().is_some());
-            if told && replies.error.is_none() {
+            let answer = replies.reply_to(CommandId::ClusterNodes);
+            let has_node_table = answer.is_some_and(|answer| answer.reply.text().is_some());
+            if has_node_table && replies.error.is_none() {
                 replying.push(name.clone());
             }
         }
         prop_assert!(!replying.contains(&names[hidden]));
+
         let samples = samples(&result);
         let contested = samples.find("rediscluster_slots_contested", &[]).map(|slots| slots as u32);
         let conflicting = conflicting_slots(&cluster, &replying);
         prop_assert_eq!(contested, (conflicting > 0 || result.has_majority).then_some(conflicting));
+
         let label = cluster.address(&names[hidden]).to_string();
         let up = samples.find("rediscluster_node_up", &[("redis_node", &label)]);
         prop_assert!(up.is_none_or(|up| up == 0.0), "the hidden node must be down or unknown");
@@ -283,11 +316,13 @@ proptest! {
         cluster in scenario(), flagged in vec((0..6usize, 1..6usize), 0..16),
     ) {
         let names = cluster.names();
-        let flag = |cluster: Cluster, (viewer, step): (usize, usize)| {
-            cluster.seen_from(&names[viewer], &names[(viewer + step) % 6], FailureFlag::Pfail)
-        };
-        let cluster = flagged.into_iter().fold(cluster, flag);
+        let mut cluster = cluster;
+        for (viewer, step) in flagged {
+            cluster = cluster.seen_from(&names[viewer], &names[(viewer + step) % 6], FailureFlag::Pfail);
+        }
+
         let result = analyze_replies(&cluster.replies(), AddressTranslator::default(), 1);
+
         prop_assert_eq!(&result.view.partitions, &groups_by_pairs(&result.view));
     }
 
@@ -296,10 +331,15 @@ proptest! {
         let samples = samples(&analyze_replies(&cluster.replies(), AddressTranslator::default(), 2));
         let value = |name: &str| samples.value(&format!("rediscluster_{name}"), &[]);
         let find = |name: &str| samples.find(&format!("rediscluster_{name}"), &[]);
-        let uncovered = samples.all("rediscluster_slots_uncovered", &[]).map(|(_, slots)| slots).reduce(|a, b| a + b);
+
+        let by_reason = samples.all("rediscluster_slots_uncovered", &[]).map(|(_, slots)| slots);
+        let uncovered = by_reason.reduce(|a, b| a + b);
         prop_assert_eq!(find("slots_covered"), uncovered.map(|slots| 16384.0 - slots));
+
         prop_assume!(find("nodes_known").is_some());
-        prop_assert!(find("voting_primaries_reachable") <= find("voting_primaries"));
+        if let Some(reachable) = find("voting_primaries_reachable") {
+            prop_assert!(reachable <= value("voting_primaries"));
+        }
         prop_assert!(value("nodes_reachable") <= value("nodes_known"));
         prop_assert!(value("primaries") + value("replicas") <= value("nodes_known"));
         prop_assert!(value("quorum_size") * 2.0 > value("voting_primaries"));

@@ -52,13 +52,16 @@ fn healthy_states() -> Vec<State> {
 /// The exposition without HELP lines, which docs/reference/metrics.md has, and without samples that are not wanted. Metrics without
 /// samples get no TYPE line either.
 fn filter_exposition(result: &Arc<PollResult>, wanted: impl Fn(&str, Option<&str>) -> bool) -> String {
-    let (mut text, mut head) = (String::new(), "");
+    let mut text = String::new();
+    let mut head = "";
     let full = exposition(result);
+
     for line in full.lines().filter(|line| !line.starts_with("# HELP ")) {
         if line.starts_with("# TYPE ") {
             head = line;
             continue;
         }
+
         let name = line.split(['{', ' ']).next().unwrap().strip_prefix("rediscluster_").unwrap();
         let node = line.split_once(",redis_node=\"").map(|(_, rest)| rest.split('"').next().unwrap());
         if wanted(name, node) {
@@ -69,6 +72,7 @@ fn filter_exposition(result: &Arc<PollResult>, wanted: impl Fn(&str, Option<&str
             head = "";
         }
     }
+
     text.replace(&format!("redis_cluster=\"{CLUSTER}\""), "").replace("{,", "{").replace("{}", "")
 }
 
@@ -86,9 +90,11 @@ fn metrics_of_a_healthy_shard_are_up_to_date() {
             .map(|member| &*member.label)
             .collect();
         assert_eq!(shard.len(), 2, "{state}");
+
         let text = filter_exposition(&result, |_, node| node.is_none_or(|node| shard.contains(&node)));
         let one_command = |line: &&str| !line.contains(",command=\"") || line.contains(",command=\"info\"");
         let text: String = text.lines().filter(one_command).map(|line| format!("{line}\n")).collect();
+
         golden(&format!("tests/data/golden/{}.{}.txt", state.server, state.name), &text);
     }
 }
@@ -108,6 +114,7 @@ fn promtool_accepts_the_exposition_of_every_version() {
     if !available("promtool") {
         return;
     }
+
     for state in healthy_states() {
         let text = exposition(&poll_once(&state));
         let mut promtool = Command::new("promtool")
@@ -117,13 +124,12 @@ fn promtool_accepts_the_exposition_of_every_version() {
             .stderr(Stdio::piped())
             .spawn()
             .unwrap();
+
         promtool.stdin.take().unwrap().write_all(text.as_bytes()).unwrap();
         let output = promtool.wait_with_output().unwrap();
+
         let messages = [output.stdout, output.stderr].concat();
-        assert!(
-            output.status.success() && messages.is_empty(),
-            "{state}:\n{}",
-            String::from_utf8_lossy(&messages)
-        );
+        assert!(output.status.success(), "{state}:\n{}", String::from_utf8_lossy(&messages));
+        assert!(messages.is_empty(), "{state}:\n{}", String::from_utf8_lossy(&messages));
     }
 }

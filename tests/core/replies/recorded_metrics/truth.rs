@@ -73,18 +73,19 @@ impl ExportedState {
                 tables.insert(myself(&rows).id.clone(), rows);
             }
         }
+
         // A new node at the address of another is a separate cluster until it joins.
-        let others = |id: &String, rows: &[NaiveRow]| {
-            rows.len() > 1 || !myself(rows).slots.is_empty() || tables_name(&tables, id) > 1
+        let is_member = |id: &String, rows: &[NaiveRow]| {
+            rows.len() > 1 || !myself(rows).slots.is_empty() || count_tables_with(&tables, id) > 1
         };
         let here: BTreeSet<String> =
-            tables.iter().filter(|(id, rows)| others(id, rows)).map(|(id, _)| id.clone()).collect();
+            tables.iter().filter(|(id, rows)| is_member(id, rows)).map(|(id, _)| id.clone()).collect();
         tables.retain(|id, _| here.contains(id));
         tables
     }
 }
 
-fn tables_name(tables: &BTreeMap<String, Vec<NaiveRow>>, id: &str) -> usize {
+fn count_tables_with(tables: &BTreeMap<String, Vec<NaiveRow>>, id: &str) -> usize {
     tables.values().filter(|rows| rows.iter().any(|row| row.id == id)).count()
 }
 
@@ -118,14 +119,17 @@ const COMPARISONS: [(&str, Compare); 5] = [
 fn metrics_match_the_recorded_facts() {
     let mut differences = Vec::new();
     let mut count = 0;
+
     for case in states().into_iter().map(ExportedState::of) {
         count += 1;
         super::findings::assert_consistent(&case.result, &case.samples, &case.state.to_string());
         for (about, compare) in COMPARISONS {
-            differences
-                .extend(compare(&case).into_iter().map(|what| format!("{}: {about}: {what}", case.state)));
+            for what in compare(&case) {
+                differences.push(format!("{}: {about}: {what}", case.state));
+            }
         }
     }
+
     assert!(count >= 386, "{count} states");
     assert!(differences.is_empty(), "{} differ:\n{}", differences.len(), differences.join("\n"));
 }
@@ -148,12 +152,9 @@ fn compare_slots(case: &ExportedState) -> Vec<String> {
         .into_iter()
         .flat_map(|(_, text)| slots(text.as_str().unwrap()))
         .collect();
-    compare(
-        &mut differences,
-        "contested",
-        case.count_slots("slots_contested", &[]),
-        claimed_twice.len() as u64,
-    );
+    let contested = case.count_slots("slots_contested", &[]);
+    compare(&mut differences, "contested", contested, claimed_twice.len() as u64);
+
     let reasons = [
         "unassigned",
         "owner_failed",
@@ -166,6 +167,7 @@ fn compare_slots(case: &ExportedState) -> Vec<String> {
     let covered = case.count_slots("slots_covered", &[]);
     let known = if case.result.uncovered.is_some() { 16384 } else { 0 };
     compare(&mut differences, "covered and uncovered", covered + by_reason.iter().sum::<u64>(), known);
+
     let coverage = &case.result.view.coverage;
     let unclaimed = slots(case.observed("slots_no_answering_master_claims").as_str().unwrap_or(""));
     // An unclaimed slot is uncovered, unless its owner does not reply and its peers have not flagged it.
@@ -177,14 +179,17 @@ fn compare_slots(case: &ExportedState) -> Vec<String> {
     if !unreachable.is_subset(&unclaimed) {
         differences.push(format!("unreachable {} is claimed", coverage.owner_unreachable));
     }
+
     let healthy = case.observed_entries("flags_seen").is_empty() && unclaimed.is_empty();
     if healthy && case.state.truth["truth"]["findings"].as_array().unwrap().is_empty() {
         compare(&mut differences, "covered", covered, known);
     }
+
     // All slots of a failed primary without a replacement are uncovered, also if it still replies behind a partition.
     let failed = case.state.truth["truth"]["findings"].to_string();
     if failed.contains("served by a failed master") || failed.contains("lost\"") {
-        let lost = by_reason[1] + by_reason[2];
+        let [_, owner_failed, owner_unreachable, ..] = by_reason;
+        let lost = owner_failed + owner_unreachable;
         compare(&mut differences, "any slots lost", lost > 5000, true);
     }
     differences
@@ -200,10 +205,12 @@ fn compare_open_slots(case: &ExportedState) -> Vec<String> {
         .collect();
     let exported = case.count_slots("slots_open", &[("mechanism", "setslot")]);
     compare(&mut differences, "open", exported, open.len() as u64);
+
     let findings = case.state.truth["truth"]["findings"].to_string();
-    let running = ["slot migration running 0-199", "job 300-310"].map(|job| findings.contains(job));
-    let atomic = u64::from(running[0]) * 200 + u64::from(running[1]) * 11;
+    let slots_of_job = |job: &str, slots: u64| if findings.contains(job) { slots } else { 0 };
+    let atomic = slots_of_job("slot migration running 0-199", 200) + slots_of_job("job 300-310", 11);
     compare(&mut differences, "atomic", case.count_slots("slots_open", &[("mechanism", "atomic")]), atomic);
+
     // Keys were counted where the recording has the counts of an open slot.
     let source = |migration: &&OpenMigration| {
         let id = migration.source.map(|id| id.to_string());
@@ -233,6 +240,7 @@ fn compare_flags(case: &ExportedState) -> Vec<String> {
             }
         }
     }
+
     let mut flagged = 0;
     for (name, count) in &suspicions {
         let Some(member) = case.member(name) else {
@@ -242,6 +250,7 @@ fn compare_flags(case: &ExportedState) -> Vec<String> {
         flagged += u64::from(*count);
         compare(&mut differences, name, member.flagged_by, *count);
     }
+
     let all = case.samples.sum("rediscluster_node_suspected_by", &[("redis_cluster", CLUSTER)]);
     compare(&mut differences, "all flags", all as u64, flagged);
     differences
@@ -252,6 +261,7 @@ fn compare_nodes(case: &ExportedState) -> Vec<String> {
     let mut epochs = BTreeSet::new();
     let silent: Vec<&str> =
         case.observed_entries("no_usable_topology_from").into_iter().map(|(name, _)| name).collect();
+
     for (name, text) in case.observed_entries("cluster_state") {
         // `ok known=6 size=3 epoch=1/6`
         let words: Vec<&str> = text.as_str().unwrap().split([' ', '=', '/']).collect();
@@ -261,13 +271,16 @@ fn compare_nodes(case: &ExportedState) -> Vec<String> {
         compare(&mut differences, name, exported("node_cluster_state_ok"), u64::from(words[0] == "ok"));
         compare(&mut differences, name, exported("node_known_nodes"), words[2].parse().unwrap());
     }
+
     if let Some(epoch) = epochs.last() {
         compare(&mut differences, "epoch", case.value("current_epoch"), *epoch);
     }
+
     for name in silent {
         let up = case.member(name).and_then(|member| case.node_value("node_up", member));
         compare(&mut differences, name, up.unwrap_or(0.0) as u64, 0);
     }
+
     for (name, text) in case.observed_entries("replication") {
         let text = text.as_str().unwrap();
         let Some(member) = case.member(name).filter(|member| member.is_up()) else { continue };
@@ -276,6 +289,7 @@ fn compare_nodes(case: &ExportedState) -> Vec<String> {
         let link = case.node_value("node_replication_link_up", member);
         let expected = text.strip_prefix("link ").map(|rest| f64::from(u8::from(rest.starts_with("up"))));
         compare(&mut differences, name, link, expected);
+
         let own = member.cluster_nodes().and_then(|view| view.own_row()?.role);
         // During a failover INFO and CLUSTER NODES of one node may have been recorded before and after it.
         compare(&mut differences, name, Some(role.as_str()), own.map(Role::as_str));
@@ -289,9 +303,11 @@ fn compare_cluster_view(case: &ExportedState) -> Vec<String> {
     if tables.is_empty() {
         return differences;
     }
+
     let named: BTreeSet<&str> =
         tables.values().flatten().filter(|row| !has(row, "handshake")).map(|row| row.id.as_str()).collect();
     compare(&mut differences, "nodes known", case.value("nodes_known"), named.len() as u64);
+
     let maps: BTreeSet<Vec<(&str, &[u16])>> = tables
         .values()
         .map(|rows| {
@@ -312,6 +328,7 @@ fn partitions(tables: &BTreeMap<String, Vec<NaiveRow>>) -> u64 {
         let row = tables[viewer].iter().find(|row| row.id == id);
         row.is_some_and(|row| !has(row, "fail") && !has(row, "fail?"))
     };
+
     let mut left: BTreeSet<&str> = tables.keys().map(String::as_str).collect();
     let mut groups = 0;
     while let Some(first) = left.pop_first() {
