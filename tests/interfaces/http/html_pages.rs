@@ -10,10 +10,11 @@ use crate::common::scenario::{Analyzer, analyze, analyze_second};
 use crate::common::simulated_cluster::Cluster;
 use crate::common::web::{ask, get, limits, now, result, start};
 use redis_cluster_exporter::advice;
-use redis_cluster_exporter::checks::CHECKS;
+use redis_cluster_exporter::checks::{CHECKS, CheckSettings};
 use redis_cluster_exporter::commands::CommandId;
 use redis_cluster_exporter::model::address::{Address, AddressTranslator};
 use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
+use redis_cluster_exporter::model::finding::Severity;
 use redis_cluster_exporter::poll_result::PollResult;
 use redis_cluster_exporter::status::{self, ClusterStatus};
 
@@ -52,14 +53,16 @@ fn pages_are_valid_with_any_text_from_a_node() {
     ] {
         hostile.push(text.as_bytes().to_vec());
     }
+
     for text in hostile {
         for prefer_hostnames in [false, true] {
             let naming = AddressTranslator { prefer_hostnames, ..AddressTranslator::default() };
             let result = analyze_replies(&replies_with(&text), naming, 2);
+
             let html = html(&result);
-            Page::read(&html);
+            Page::read(&html).one("main");
             assert!(html.len() < 200_000, "{} bytes", html.len());
-            Page::read(&status::render_start_page(&[polled(&result)], false));
+            Page::read(&status::render_start_page(&[polled(&result)], false)).one("main");
         }
     }
 }
@@ -74,9 +77,11 @@ fn pages_are_valid_with_any_name_of_a_node_or_cluster() {
             Cluster::healthy(3, 1).at("m1", &address).hang("m2").seen_by_all("m2", FailureFlag::Fail);
         let cluster = cluster.unassign(5..=7).open_slot(9000, "m2", "m1");
         let result = analyze_second(&Cluster::healthy(3, 1), &cluster).0;
+
         for named in [&*result.cluster, name] {
             let polled = ClusterStatus { name: named, ..polled(&result) };
             let read = Page::read(&status::render_cluster_page(&polled));
+            read.one("main");
             assert!(read.elements.iter().all(|element| element.name != "img"), "{name}");
             Page::read(&status::render_start_page(&[polled, ClusterStatus { result: None, ..polled }], true));
         }
@@ -86,7 +91,9 @@ fn pages_are_valid_with_any_name_of_a_node_or_cluster() {
 #[test]
 fn commands_escape_hostile_host_names() {
     let evil = Address::new("$(reboot);`reboot`'&&reboot", 6379);
-    let result = analyze(&Cluster::healthy(3, 1).at("m1", &evil).told("m1", "m1", |_| {}).unassign(0..=9)).0;
+    let cluster = Cluster::healthy(3, 1).at("m1", &evil).told("m1", "m1", |_| {}).unassign(0..=9);
+    let result = analyze(&cluster).0;
+
     let mut commands = Vec::new();
     for check_result in &result.check_results {
         for finding in check_result.state.findings() {
@@ -95,26 +102,27 @@ fn commands_escape_hostile_host_names() {
         }
     }
     commands.retain(|command| command.contains("reboot"));
+
     assert!(!commands.is_empty());
     for command in commands {
-        assert!(
-            ["' -p ", ":6379' "]
-                .iter()
-                .any(|end| command.contains(&format!(" '$(reboot);`reboot`'\\''&&reboot{end}"))),
-            "{command}"
-        );
+        let is_quoted_before =
+            |end: &str| command.contains(&format!(" '$(reboot);`reboot`'\\''&&reboot{end}"));
+        assert!(is_quoted_before("' -p ") || is_quoted_before(":6379' "), "{command}");
     }
 }
 
 #[test]
 fn empty_evidence_is_only_in_json() {
     let result = analyze(&Cluster::healthy(3, 1).unassign(100..=200)).0;
+
     let json = status::check_report::render_json([&result].into_iter());
     assert_eq!(json["clusters"][0]["findings"][0]["evidence"]["replicas_with_keys"], serde_json::json!([]));
+
     let page = page(&result);
     let text = status::check_report::render_text([&result].into_iter());
     for shown in [section(&page, "evidence-slots_uncovered-0"), &text] {
-        assert!(shown.contains("reason") && !shown.contains("replicas_with_keys"), "{shown}");
+        assert!(shown.contains("reason"), "{shown}");
+        assert!(!shown.contains("replicas_with_keys"), "{shown}");
     }
 }
 
@@ -122,15 +130,17 @@ fn empty_evidence_is_only_in_json() {
 fn page_of_a_healthy_cluster_reports_no_problem() {
     let healthy = Cluster::healthy(3, 1);
     let page = page(&analyze_second(&healthy, &healthy).0);
-    assert!(
-        section(&page, "verdict").contains("ok") && section(&page, "verdict").contains("No problems found.")
-    );
+
+    assert!(section(&page, "verdict").contains("ok"));
+    assert!(section(&page, "verdict").contains("No problems found."));
     assert!(section(&page, "findings").contains("No problems found by the checks with a known result."));
     assert!(section(&page, "slots").contains("16384 of 16384 slots covered."));
     assert!(section(&page, "views").contains("All nodes have the same slot map."));
     assert_eq!(page.class("bad").count(), 0);
+
     let rows = page.one("main").text.matches("10.0.0.").count();
     assert!(rows >= 12, "every node must be in the matrix and in the table: {rows}");
+
     let areas: Vec<&str> = page.all("path").map(|path| &*path.text).filter(|text| !text.is_empty()).collect();
     assert_eq!(
         areas,
@@ -140,6 +150,7 @@ fn page_of_a_healthy_cluster_reports_no_problem() {
             "slots 10922-16383: 10.0.0.3:6379"
         ]
     );
+
     for landmark in ["header", "main", "footer", "h1"] {
         page.one(landmark);
     }
@@ -147,49 +158,46 @@ fn page_of_a_healthy_cluster_reports_no_problem() {
 
 #[test]
 fn split_brain_is_shown_first_with_its_consequences() {
-    let split = Cluster::healthy(3, 1).split(&["m1"]).promote("r1").claims("m1", 0..=5460).seen_from(
-        "m1",
-        "r1",
-        FailureFlag::Pfail,
-    );
+    let promoted = Cluster::healthy(3, 1).split(&["m1"]).promote("r1");
+    let split = promoted.claims("m1", 0..=5460).seen_from("m1", "r1", FailureFlag::Pfail);
+
     let mut analyzer = Analyzer::new();
     analyzer.poll(&split);
     let result = analyzer.poll(&split.later(Duration::from_secs(5))).0;
     let page = page(&result);
-    assert!(
-        section(&page, "verdict").contains("5461 slots have two primaries, 10.0.0.1:6379"),
-        "{}",
-        section(&page, "verdict")
-    );
+
+    let verdict = section(&page, "verdict");
+    assert!(verdict.contains("5461 slots have two primaries, 10.0.0.1:6379"), "{verdict}");
+
     let first = page.class("finding").next().unwrap();
     assert_eq!(first.attribute("id"), "check-split_brain");
     for effect in ["partitioned", "node_suspected"] {
         assert!(page.id("explained-split_brain").unwrap().text.contains(effect), "{effect}");
     }
-    assert!(first.text.contains("Steps") && first.text.contains("repair save"));
+    assert!(first.text.contains("Steps"));
+    assert!(first.text.contains("repair save"));
+
     let copied: Vec<&str> = page.all("button").map(|button| button.attribute("data-copy")).collect();
     assert!(
         copied.iter().any(|line| line.starts_with("redis-cluster-exporter repair save 10.0.0.4:6379 ")),
         "{copied:?}"
     );
     assert!(page.paths().contains("/runbooks/split_brain"));
+
     let contested: Vec<_> = page.all("path").filter(|path| path.text.contains("claimed by")).collect();
     assert_eq!(contested.len(), 1);
     assert!(contested[0].text.starts_with("slots 0-5460: claimed by 10.0.0.1:6379 and 10.0.0.4:6379"));
+
     assert!(section(&page, "views").contains("2 groups that do not see each other as alive"));
     let cells = |class: &str| page.all("td").filter(|cell| cell.has_class(class)).count();
-    assert_eq!((cells("failed"), cells("suspected")), (5, 5));
+    assert_eq!(cells("failed"), 5);
+    assert_eq!(cells("suspected"), 5);
 }
 
 #[test]
 fn severe_finding_is_not_hidden_below_a_milder_one() {
     let mut analyzer = Analyzer::new();
     let cluster = Cluster::healthy(3, 1).kill("m1").seen_by_all("m1", FailureFlag::Fail);
-    let severe = redis_cluster_exporter::checks::CheckSettings {
-        enabled: None,
-        severity: Some(redis_cluster_exporter::model::finding::Severity::P1),
-        hold: None,
-    };
     let folded = |analyzer: &mut Analyzer| {
         let page = page(&analyzer.poll(&cluster).0);
         let fold = page
@@ -198,14 +206,14 @@ fn severe_finding_is_not_hidden_below_a_milder_one() {
             .find(|element| element.text.contains("Consequences") && element.name == "details");
         fold.is_some_and(|fold| fold.text.contains("node_failed"))
     };
+
     assert!(folded(&mut analyzer), "not hidden below its cause");
+
+    let severe = CheckSettings { enabled: None, severity: Some(Severity::P1), hold: None };
     analyzer.setup.overrides.insert("node_failed".to_owned(), severe);
     assert!(folded(&mut analyzer), "not hidden below a cause of the same severity");
-    let mild = redis_cluster_exporter::checks::CheckSettings {
-        enabled: None,
-        severity: Some(redis_cluster_exporter::model::finding::Severity::P3),
-        hold: None,
-    };
+
+    let mild = CheckSettings { enabled: None, severity: Some(Severity::P3), hold: None };
     analyzer.setup.overrides.insert("slots_uncovered".to_owned(), mild);
     assert!(!folded(&mut analyzer));
 }
@@ -218,7 +226,9 @@ fn finding_is_hidden_only_below_a_cause_in_its_own_shard() {
         assert!(page.id("check-replicas_missing").is_some());
         page.id("explained-node_failed").is_some_and(|fold| fold.text.contains("replicas_missing"))
     };
+
     assert!(is_folded(&failed("r1")), "the failed replica is the missing one");
+
     // The replica of another shard follows a new primary: nobody is dead there.
     let moved = failed("r1").everywhere("r2", |row| row.primary = Some("m3".to_owned()));
     assert!(!is_folded(&moved), "the other shard has lost its replica for another reason");
@@ -228,7 +238,8 @@ fn finding_is_hidden_only_below_a_cause_in_its_own_shard() {
 fn p3_findings_are_folded_only_while_a_p1_is_open() {
     let mixed = Cluster::healthy(3, 1).info("r3", "redis_version", "7.0.1");
     let calm = page(&analyze(&mixed).0);
-    assert!(calm.id("check-versions_mixed").is_some() && calm.id("can-wait").is_none());
+    assert!(calm.id("check-versions_mixed").is_some());
+    assert!(calm.id("can-wait").is_none());
 
     let urgent = page(&analyze(&mixed.unassign(0..=99).hang("r2")).0);
     let folded = urgent.id("can-wait").unwrap();
@@ -244,42 +255,35 @@ fn p3_findings_are_folded_only_while_a_p1_is_open() {
 fn missing_data_is_shown_with_the_reason() {
     let result = analyze(&Cluster::healthy(3, 1).hang("m2").noaddr("r3")).0;
     let page = page(&result);
-    for id in ["views", "shards"] {
-        assert!(
-            section(&page, id).contains("no complete reply within 2000 ms while reading the replies"),
-            "{id}"
-        );
-        assert!(
-            section(&page, id).contains("not queried: address unknown")
-                || section(&page, id).contains("not queried"),
-            "{id}"
-        );
-    }
-    let unknown = section(&page, "unknown");
-    assert!(
-        unknown.contains("Checks with unknown result")
-            && unknown.contains("was not observed for long enough"),
-        "{unknown}"
-    );
 
-    let new = Page::read(&status::render_cluster_page(&ClusterStatus {
-        name: "new",
-        result: None,
-        now: result.view.polled_at.into(),
-    }));
+    for id in ["views", "shards"] {
+        let text = section(&page, id);
+        assert!(text.contains("no complete reply within 2000 ms while reading the replies"), "{id}");
+        assert!(text.contains("not queried: address unknown") || text.contains("not queried"), "{id}");
+    }
+
+    let unknown = section(&page, "unknown");
+    assert!(unknown.contains("Checks with unknown result"), "{unknown}");
+    assert!(unknown.contains("was not observed for long enough"), "{unknown}");
+
+    let new = ClusterStatus { name: "new", result: None, now: result.view.polled_at.into() };
+    let new = Page::read(&status::render_cluster_page(&new));
     assert!(section(&new, "verdict").contains("The first poll is still running"));
+
     let late =
         ClusterStatus { now: result.view.polled_at.plus(Duration::from_secs(60)).into(), ..polled(&result) };
     let late = Page::read(&status::render_cluster_page(&late));
-    assert!(
-        section(&late, "verdict").contains("Stale data") && section(&late, "verdict").contains("unknown")
-    );
+    assert!(section(&late, "verdict").contains("Stale data"));
+    assert!(section(&late, "verdict").contains("unknown"));
 }
 
 #[test]
 fn missing_optional_right_is_shown_with_the_command_that_adds_it() {
     let noperm = "NOPERM User mon has no permissions to run the 'cluster|links' command";
-    let page = page(&analyze(&Cluster::healthy(3, 1).refuse("m1", CommandId::ClusterLinks, noperm)).0);
+    let cluster = Cluster::healthy(3, 1).refuse("m1", CommandId::ClusterLinks, noperm);
+
+    let page = page(&analyze(&cluster).0);
+
     assert!(section(&page, "verdict").contains("No problems found."));
     let notes = section(&page, "notes");
     assert!(notes.contains("10.0.0.1:6379 refuses an optional command"), "{notes}");
@@ -292,6 +296,7 @@ fn missing_optional_right_is_shown_with_the_command_that_adds_it() {
 fn single_open_and_uncovered_slots_are_shown() {
     let cluster = Cluster::healthy(3, 1).unassign(7..=7).open_slot(42, "m1", "m2").key_count("m1", 42, 9);
     let page = page(&analyze(&cluster).0);
+
     let areas: Vec<&str> = page.all("path").map(|path| &*path.text).collect();
     assert!(areas.contains(&"slot 7: unassigned"), "{areas:?}");
     assert!(
@@ -313,15 +318,18 @@ fn start_page_lists_the_worst_cluster_first() {
         named("c", &broken),
         named("d", &result),
     ];
+
     let page = Page::read(&status::render_start_page(&rows, true));
+
     let order: Vec<&str> =
         page.all("a").filter_map(|link| link.attribute("href").strip_prefix("/clusters/")).collect();
     assert_eq!(order, ["c", "b", "a", "d"]);
     assert!(section(&page, "verdict").contains("2 of 4 clusters need attention"));
+
     assert!(page.one("main").text.contains("POST /-/reload"));
-    assert!(
-        !Page::read(&status::render_start_page(&rows, false)).one("main").text.contains("POST /-/reload")
-    );
+
+    let without_reload = Page::read(&status::render_start_page(&rows, false));
+    assert!(!without_reload.one("main").text.contains("POST /-/reload"));
 }
 
 #[test]
@@ -332,31 +340,34 @@ fn slot_coverage_is_unknown_while_no_node_replies_unless_all_hosts_refuse() {
         let unreachable = analyze_second(&healthy, &cluster).0;
         let start_page = Page::read(&status::render_start_page(&[polled(&unreachable)], false));
         let report = status::check_report::render_text([&unreachable].into_iter());
+
         for text in [&start_page.one("main").text, &page(&unreachable).one("main").text, &report] {
-            assert!(
-                text.contains("0 of 16384") == is_down && (is_down || text.contains("unknown")),
-                "{text}"
-            );
+            assert_eq!(text.contains("0 of 16384"), is_down, "{text}");
+            assert!(is_down || text.contains("unknown"), "{text}");
         }
     }
 }
 
 /// A cluster with `cut_off` shards isolated from the others, and a finding about every replica.
 fn large_partitioned_cluster(primaries: u16, cut_off: u16) -> Cluster {
-    let cluster = Cluster::healthy(primaries, 1);
     let side: Vec<String> = (1..=cut_off).flat_map(|n| [format!("m{n}"), format!("r{n}")]).collect();
     let side: Vec<&str> = side.iter().map(String::as_str).collect();
-    let cluster = cluster.split(&side);
-    (1..=primaries)
-        .fold(cluster, |cluster, n| cluster.info(&format!("r{n}"), "used_memory_vm_total", "90000000"))
+
+    let mut cluster = Cluster::healthy(primaries, 1).split(&side);
+    for n in 1..=primaries {
+        cluster = cluster.info(&format!("r{n}"), "used_memory_vm_total", "90000000");
+    }
+    cluster
 }
 
 #[test]
 fn page_of_a_hundred_nodes_is_smaller_than_a_megabyte() {
     let result = analyze(&large_partitioned_cluster(50, 24)).0;
     assert_eq!(result.view.members.len(), 100);
+
     let html = html(&result);
     assert!(html.len() < 1_000_000, "{} bytes", html.len());
+
     let page = Page::read(&html);
     let cells = page.all("td").filter(|cell| cell.has_class("failed") || cell.has_class("suspected")).count();
     assert_eq!(cells, 2, "nodes of one side must share a row and a column");
@@ -365,8 +376,10 @@ fn page_of_a_hundred_nodes_is_smaller_than_a_megabyte() {
 #[test]
 fn page_of_a_thousand_nodes_stays_usable() {
     let result = analyze(&large_partitioned_cluster(500, 5)).0;
+
     let html = html(&result);
     assert!(html.len() < 3_000_000, "{} bytes", html.len());
+
     let page = Page::read(&html);
     assert!(page.elements.len() < 60_000, "{} elements", page.elements.len());
     assert!(section(&page, "views").contains("2 groups"));
@@ -375,11 +388,14 @@ fn page_of_a_thousand_nodes_stays_usable() {
 #[test]
 fn page_of_a_fragmented_slot_map_stays_small() {
     let primaries = 40;
-    let cluster = (0..16384u16).step_by(2).fold(Cluster::healthy(primaries, 0), |cluster, slot| {
-        cluster.assign(&format!("m{}", slot % primaries + 1), slot..=slot)
-    });
+    let mut cluster = Cluster::healthy(primaries, 0);
+    for slot in (0..16384u16).step_by(2) {
+        cluster = cluster.assign(&format!("m{}", slot % primaries + 1), slot..=slot);
+    }
+
     let html = html(&analyze(&cluster).0);
-    Page::read(&html);
+
+    Page::read(&html).one("main");
     assert!(html.len() < 1_000_000, "{} bytes", html.len());
 }
 
@@ -387,17 +403,25 @@ fn page_of_a_fragmented_slot_map_stays_small() {
 async fn every_link_on_a_page_works() {
     let server = start(&["a b/c", "<script>"], limits(), false).await;
     server.results[0].send_replace(Some(result("a b/c", now())));
+
     let mut known: BTreeSet<String> = ["/".to_owned()].into();
     let mut next = known.clone();
+
     while let Some(path) = next.pop_first() {
         let answer = ask(&server, "GET", &path, BROWSER_ACCEPT).await;
         let ready = path == "/-/ready" && answer.code == 503;
         assert!(answer.code == 200 || ready, "{path}: {}", answer.code);
+
         if answer.header("content-type") == Some("text/html; charset=utf-8") {
-            let page = Page::read(answer.text());
-            next.extend(page.paths().into_iter().filter(|path| known.insert(path.clone())));
+            for link in Page::read(answer.text()).paths() {
+                let is_new = known.insert(link.clone());
+                if is_new {
+                    next.insert(link);
+                }
+            }
         }
     }
+
     assert!(known.len() > CHECKS.len() + 8, "{known:#?}");
 }
 
@@ -405,8 +429,10 @@ async fn every_link_on_a_page_works() {
 async fn security_headers_forbid_foreign_content() {
     let server = start(&["a"], limits(), false).await;
     server.results[0].send_replace(Some(result("a", now())));
+
     for path in ["/", "/clusters/a", "/runbooks", "/runbooks/split_brain"] {
         let answer = ask(&server, "GET", path, BROWSER_ACCEPT).await;
+
         let policy = answer.header("content-security-policy").unwrap();
         let allowed: Vec<&str> = policy.split("; ").collect();
         assert_eq!(
@@ -425,9 +451,10 @@ async fn security_headers_forbid_foreign_content() {
         );
         assert_eq!(answer.header("referrer-policy"), Some("no-referrer"));
         assert_eq!(answer.header("x-content-type-options"), Some("nosniff"));
+
         let zipped = ask(&server, "GET", path, &format!("{BROWSER_ACCEPT}Accept-Encoding: gzip\r\n")).await;
         assert_eq!(zipped.header("content-encoding"), Some("gzip"));
-        Page::read(&zipped.unzipped());
+        assert!(!Page::read(&zipped.unzipped()).elements.is_empty(), "{path}");
     }
 }
 
@@ -436,9 +463,12 @@ async fn runbooks_are_pages_for_browsers_and_markdown_for_others() {
     let server = start(&["a"], limits(), false).await;
     for check in CHECKS {
         let path = format!("/runbooks/{}", check.code);
+
         let answer = get(&server, &path).await;
-        assert_eq!((answer.code, answer.header("content-type")), (200, Some("text/markdown; charset=utf-8")));
+        assert_eq!(answer.code, 200);
+        assert_eq!(answer.header("content-type"), Some("text/markdown; charset=utf-8"));
         assert!(answer.text().starts_with(check.runbook.split("\n## Steps\n").next().unwrap()));
+
         let html = ask(&server, "GET", &path, BROWSER_ACCEPT).await.text().to_owned();
         let page = Page::read(&html);
         assert_eq!(page.one("h1").text, check.code);
@@ -449,11 +479,13 @@ async fn runbooks_are_pages_for_browsers_and_markdown_for_others() {
             "{}",
             check.code
         );
+
         // JSON names a situation by its anchor.
         for situation in check.step_templates().lines().filter_map(|line| line.strip_prefix("### ")) {
             assert!(html.contains(&format!("<h3 id=\"{situation}\">")), "{} {situation}", check.code);
         }
     }
+
     for path in ["/runbooks/", "/runbooks/nothing", "/runbooks/../../etc/passwd", "/runbooks/split_brain.md"]
     {
         assert_eq!(get(&server, path).await.code, 404, "{path}");

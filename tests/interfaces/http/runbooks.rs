@@ -18,9 +18,12 @@ fn list_placeholders() -> BTreeSet<String> {
         for call in ["with_nodes(\"", "with_servers(\"", "with_word(\"", "with_words(\""] {
             names.extend(code.split(call).skip(1).map(|rest| rest.split('"').next().unwrap().to_owned()));
         }
+
         for line in code.lines().filter(|line| line.contains("const ")) {
-            let name = line.split('"').nth(1).filter(|name| line.contains(&format!("const {name}: &str")));
-            names.extend(name.map(str::to_owned));
+            let Some(name) = line.split('"').nth(1) else { continue };
+            if line.contains(&format!("const {name}: &str")) {
+                names.insert(name.to_owned());
+            }
         }
     }
     names
@@ -31,8 +34,11 @@ fn runbooks_have_no_templates_and_describe_each_situation() {
     let served = Served::start(Cluster::healthy(1, 1));
     let exporter = Exporter::start(&[&served.seed("m1")]);
     let read = |name: &str| exporter.get(&format!("/runbooks/{name}"), "").unwrap().body;
+
     let placeholders = list_placeholders();
-    assert!(placeholders.contains("SILENT") && !read("fragmentation_high").contains("OFF"));
+    assert!(placeholders.contains("SILENT"));
+    assert!(!read("fragmentation_high").contains("OFF"));
+
     for name in CHECKS.iter().map(|check| check.code).chain(["procedures"]) {
         let page = read(name)
             .replace("```", "")
@@ -40,16 +46,15 @@ fn runbooks_have_no_templates_and_describe_each_situation() {
             .replace("-h HOST -p PORT", "");
         let (_, steps) =
             page.split_once("\n## Steps\n").or(page.split_once("\n## How to read the steps\n")).unwrap();
+
         let mut words =
             steps.split('`').step_by(2).flat_map(|text| text.split(|c: char| !c.is_alphanumeric()));
         assert_eq!(words.find(|word| placeholders.contains(*word)), None, "{name}");
         assert!(!steps.contains("*["), "{name}");
-        assert_eq!(
-            steps.split("\n##").skip(1).find(|section| !section.trim().contains('\n')),
-            None,
-            "{name}"
-        );
+        let empty_section = steps.split("\n##").skip(1).find(|section| !section.trim().contains('\n'));
+        assert_eq!(empty_section, None, "{name}");
     }
+
     assert!(read("lua_memory_high").contains("1. Empty the script cache"));
     assert!(!read("split_brain").contains("Repair the network between"), "the saves before it are missing");
 }
@@ -63,9 +68,11 @@ fn runbook_names_open_findings_and_configured_holds() {
     let exporter = Exporter::with_file_and(&config, &[]);
     let read = |name: &str| exporter.get(&format!("/runbooks/{name}"), "text/html").unwrap().body;
     let link = "<a href=\"/clusters/%3Cb%3E%5Ba%5D\">&lt;b&gt;[a]</a>.";
+
     await_that("the finding is open", || {
         read("too_few_primaries").contains(&format!("See the steps for {link}"))
     });
+
     assert!(read("too_few_primaries").contains(&format!("as P3 with a hold of 1m30s for {link}")));
     assert!(read("big_keys").contains(&format!("Disabled for {link}")));
     assert!(!read("split_brain").contains(link));

@@ -26,6 +26,7 @@ fn each_series_is_in_exactly_one_set() {
     let exporter = Exporter::with_file(&yaml);
     // The first scrape creates the series that counts scrapes.
     exporter.get("/metrics?cluster=a&series=rules", "");
+
     for (query, has_nodes) in [("", true), ("cluster=a&", true), ("cluster=b&", false)] {
         let mut scrapes = <[Vec<_>; 4]>::default();
         await_that("no poll adds a series between the scrapes", || {
@@ -33,13 +34,16 @@ fn each_series_is_in_exactly_one_set() {
                 .map(|set| list_series(&exporter, &format!("/metrics?{query}{set}")));
             scrapes[0] == scrapes[3]
         });
+
         let [all, rules, other, _] = scrapes;
         let (wanted_rules, wanted_other): (Vec<_>, Vec<_>) =
             all.into_iter().partition(|(name, _)| SeriesSet::Rules.contains(name));
         assert_eq!(rules, wanted_rules, "{query}");
         assert_eq!(other, wanted_other, "{query}");
+
         let has = |set: &[(String, String)], wanted: &str| set.iter().any(|(name, _)| name == wanted);
-        assert!(has(&rules, "rediscluster_exporter_build_info") && has(&other, "process_cpu_seconds_total"));
+        assert!(has(&rules, "rediscluster_exporter_build_info"));
+        assert!(has(&other, "process_cpu_seconds_total"));
         assert_eq!(has(&rules, "rediscluster_node_memory_used_bytes"), has_nodes, "{query}");
         assert_eq!(has(&other, "rediscluster_node_memory_rss_bytes"), has_nodes, "{query}");
     }
@@ -50,7 +54,9 @@ async fn cache_keeps_the_sets_apart_in_every_format() {
     let server = start(&["a"], limits(), false).await;
     server.results[0].send_replace(Some(result("a", now())));
     let open_metrics = "Accept: application/openmetrics-text; version=1.0.0\r\n";
+
     for headers in ["", "Accept-Encoding: gzip\r\n", open_metrics] {
+        // Each row: the query, and whether the response has a series of the set `rules` and of the set `other`.
         for (set, wanted) in
             [("", [true, true]), ("series=rules", [true, false]), ("series=other", [false, true])]
         {
@@ -58,6 +64,7 @@ async fn cache_keeps_the_sets_apart_in_every_format() {
                 let answer = ask(&server, "GET", &format!("/metrics?{set}{cluster}"), headers).await;
                 let is_gzip = answer.header("content-encoding").is_some();
                 let text = if is_gzip { answer.unzipped() } else { answer.text().to_owned() };
+
                 let found =
                     ["rediscluster_up{", "rediscluster_nodes_reachable{"].map(|name| text.contains(name));
                 assert_eq!(found, wanted, "{set}{cluster} {headers}");
@@ -80,6 +87,7 @@ async fn refuses_an_unknown_or_repeated_set() {
         ("series=rules&cluster=b", "no cluster \"b\""),
     ] {
         let answer = get(&server, &format!("/metrics?{query}")).await;
-        assert!(answer.code == 400 && answer.text().contains(message), "{query}: {}", answer.text());
+        assert_eq!(answer.code, 400, "{query}: {}", answer.text());
+        assert!(answer.text().contains(message), "{query}: {}", answer.text());
     }
 }

@@ -30,6 +30,7 @@ async fn attack(server: SocketAddr) {
     loop {
         let Ok(stream) = connect(ATTACKER, server).await else { continue };
         let (mut responses, mut sender) = stream.into_split();
+
         let send = async { while sender.write_all(requests.as_bytes()).await.is_ok() {} };
         let read = async {
             while responses.read_u8().await.is_ok() {
@@ -43,6 +44,7 @@ async fn attack(server: SocketAddr) {
 async fn scrape(server: SocketAddr) -> Answer {
     let mut stream = connect(SCRAPER, server).await.unwrap();
     stream.write_all(b"GET /metrics HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n").await.unwrap();
+
     let mut bytes = Vec::new();
     stream.read_to_end(&mut bytes).await.unwrap();
     answer(&bytes)
@@ -52,6 +54,7 @@ async fn scrape(server: SocketAddr) -> Answer {
 async fn serves_scrape_while_clients_of_one_address_use_all_connections() {
     let limits = ConnectionLimits { max_connections: MAX_CONNECTIONS, request_timeout: HOUR, ..limits() };
     let server = start(&["a"], limits, false).await;
+
     let mut attackers = JoinSet::new();
     for _ in 0..ATTACKERS {
         attackers.spawn(attack(server.address));
@@ -59,6 +62,7 @@ async fn serves_scrape_while_clients_of_one_address_use_all_connections() {
     while server.connections() < MAX_CONNECTIONS - 1 {
         sleep(Duration::from_millis(10)).await;
     }
+
     for _ in 0..10 {
         let scrape = timeout(HANGS, scrape(server.address)).await;
         assert_eq!(scrape.expect("a response during the attack").code, 200);

@@ -18,11 +18,13 @@ async fn connect(server: &Server) -> TcpStream {
     TcpStream::connect(server.address).await.unwrap()
 }
 
-/// Sends a request on a connection that stays open, and reads the response, which has no body. `false` if it is closed.
+/// Sends a request on a connection that stays open, and reads the response, which has no body.
+/// Returns `false` if the connection is closed.
 async fn is_served(stream: &mut TcpStream) -> bool {
     if stream.write_all(b"HEAD /-/healthy HTTP/1.1\r\nHost: x\r\n\r\n").await.is_err() {
         return false;
     }
+
     let mut head = Vec::new();
     while !head.ends_with(b"\r\n\r\n") {
         match timeout(HANGS, stream.read_buf(&mut head)).await.expect("a response, or the end") {
@@ -44,12 +46,14 @@ async fn closes_incomplete_requests_and_serves_others_meanwhile() {
     let short = Duration::from_millis(300);
     let limits = ConnectionLimits { header_timeout: short, idle_timeout: short, ..limits() };
     let server = start(&["a"], limits, false).await;
+
     let mut incomplete = Vec::new();
     for sent in ["", "GET /metrics HTTP/1.1\r\nHos", PIPELINED] {
         let mut stream = connect(&server).await;
         stream.write_all(sent.as_bytes()).await.unwrap();
         incomplete.push(stream);
     }
+
     assert_eq!(get(&server, "/metrics").await.code, 200);
     for mut stream in incomplete {
         assert!(is_closed(&mut stream).await);
@@ -61,12 +65,14 @@ async fn closes_incomplete_requests_and_serves_others_meanwhile() {
 async fn closes_client_that_sends_a_header_byte_by_byte() {
     let limits = ConnectionLimits { header_timeout: SHORT, idle_timeout: SHORT * 4, ..limits() };
     let server = start(&["a"], limits, false).await;
+
     for requests_before in [0, 2] {
         let mut stream = connect(&server).await;
         for _ in 0..requests_before {
             assert!(is_served(&mut stream).await);
             sleep(SHORT * 2).await;
         }
+
         let send = async {
             stream.write_all(b"GET / HTTP/1.1\r\nX: ").await.unwrap();
             while stream.write_all(b"x").await.is_ok() {
@@ -77,11 +83,12 @@ async fn closes_client_that_sends_a_header_byte_by_byte() {
     }
 }
 
-/// So Prometheus needs no new connection for a scrape, nor a TLS handshake.
+/// Prometheus thus needs no new connection for a scrape, nor a TLS handshake.
 #[tokio::test]
 async fn keeps_connection_between_requests() {
     let server = start(&["a"], ConnectionLimits { header_timeout: SHORT, ..limits() }, false).await;
     let mut stream = connect(&server).await;
+
     for _ in 0..3 {
         assert!(is_served(&mut stream).await);
         sleep(SHORT * 2).await;
@@ -103,6 +110,7 @@ async fn closes_connections_without_a_request_when_limit_is_reached() {
     let server = start(&["a"], ConnectionLimits { max_connections: 4, ..limits() }, false).await;
     let mut served = connect(&server).await;
     assert!(is_served(&mut served).await);
+
     let mut silent = Vec::new();
     for n in 0..20 {
         let mut stream = connect(&server).await;
@@ -110,25 +118,34 @@ async fn closes_connections_without_a_request_when_limit_is_reached() {
             stream.write_all(b"GET /metrics HTTP/1.1\r\nHos").await.unwrap();
         }
         silent.push(stream);
+
         let answer = timeout(HANGS / 2, get(&server, "/metrics")).await.expect("a response");
         assert_eq!(answer.code, 200);
         assert!(server.connections() <= 4);
     }
+
     assert!(is_served(&mut served).await, "a connection that has had a request stays");
 }
 
 #[tokio::test]
 async fn closes_new_connections_first_and_then_the_one_idle_for_longest() {
     let server = start(&["a"], ConnectionLimits { max_connections: 3, ..limits() }, false).await;
-    let (mut first, mut second) = (connect(&server).await, connect(&server).await);
-    assert!(is_served(&mut first).await && is_served(&mut second).await);
+    let mut first = connect(&server).await;
+    let mut second = connect(&server).await;
     assert!(is_served(&mut first).await);
+    assert!(is_served(&mut second).await);
+    assert!(is_served(&mut first).await);
+
     let mut silent = connect(&server).await;
     let mut fourth = connect(&server).await;
     assert!(is_served(&mut fourth).await);
     assert!(is_closed(&mut silent).await);
-    assert!(is_served(&mut first).await && is_served(&mut second).await && is_served(&mut fourth).await);
+
     assert!(is_served(&mut first).await);
+    assert!(is_served(&mut second).await);
+    assert!(is_served(&mut fourth).await);
+    assert!(is_served(&mut first).await);
+
     let mut fifth = connect(&server).await;
     assert!(is_served(&mut fifth).await);
     assert!(is_closed(&mut second).await);
@@ -147,18 +164,22 @@ async fn client_waits_at_the_limit_until_a_request_has_ended() {
         stream.write_all(b"POST /-/reload HTTP/1.1\r\nHost: x\r\n\r\n").await.unwrap();
         busy.push((stream, server.reloads.recv().await.unwrap()));
     }
+
     let mut third = connect(&server).await;
     third.write_all(b"GET /-/healthy HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n").await.unwrap();
     let mut bytes = Vec::new();
     assert!(timeout(SHORT, third.read_to_end(&mut bytes)).await.is_err(), "there are two connections");
     assert_eq!(server.connections(), 2);
+
     let (mut first, reload) = busy.remove(0);
     reload.send(Ok(Vec::new())).unwrap();
     timeout(HANGS, third.read_to_end(&mut bytes)).await.expect("a response").unwrap();
     assert_eq!(answer(&bytes).code, 200);
+
     let mut bytes = Vec::new();
     timeout(HANGS, first.read_to_end(&mut bytes)).await.expect("the end").unwrap();
     assert_eq!(answer(&bytes).text(), "reloaded\n");
+
     let (mut second, reload) = busy.remove(0);
     reload.send(Ok(Vec::new())).unwrap();
     let mut status = [0; 12];
@@ -171,19 +192,23 @@ async fn response_is_complete_although_other_clients_wait() {
     let names: Vec<String> = (0..5000).map(|number| format!("cluster-{number}")).collect();
     let names: Vec<&str> = names.iter().map(String::as_str).collect();
     let server = start(&names, ConnectionLimits { max_connections: 1, ..limits() }, false).await;
+
     // The response is larger than the buffers between server and client.
     let socket = TcpSocket::new_v4().unwrap();
     socket.set_recv_buffer_size(4096).unwrap();
     let mut slow = socket.connect(server.address).await.unwrap();
     slow.write_all(b"GET /metrics HTTP/1.1\r\nHost: x\r\n\r\n").await.unwrap();
+
     let mut other = connect(&server).await;
     other.write_all(b"GET /-/healthy HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n").await.unwrap();
     let mut bytes = Vec::new();
     assert!(timeout(SHORT, other.read_to_end(&mut bytes)).await.is_err(), "there is one connection");
+
     let mut response = Vec::new();
     timeout(HANGS, slow.read_to_end(&mut response)).await.expect("the end").unwrap();
     let response = answer(&response);
     assert_eq!(response.header("content-length"), Some(&*response.body.len().to_string()));
+
     timeout(HANGS, other.read_to_end(&mut bytes)).await.expect("a response").unwrap();
     assert_eq!(answer(&bytes).code, 200);
 }
@@ -193,12 +218,14 @@ async fn closes_client_that_does_not_read() {
     let limits = ConnectionLimits { max_connections: 1, request_timeout: SHORT, ..limits() };
     let server = start(&["a"], limits, false).await;
     let (unread, mut sender) = connect(&server).await.into_split();
-    // Requests until the server reads no more of them, because it cannot send the responses.
+
+    // Sends requests until the server reads no more of them, because it cannot send the responses.
     let flood = tokio::spawn(async move {
         let requests = "GET /metrics HTTP/1.1\r\nHost: x\r\n\r\n".repeat(1000);
         while sender.write_all(requests.as_bytes()).await.is_ok() {}
     });
     timeout(HANGS, flood).await.expect("the end").unwrap();
+
     drop(unread);
     assert_eq!(timeout(HANGS, get(&server, "/-/healthy")).await.expect("a response").code, 200);
 }
@@ -208,13 +235,16 @@ async fn shutdown_completes_open_requests_and_closes_the_rest() {
     let mut server = start(&["a"], limits(), true).await;
     let mut idle = connect(&server).await;
     assert!(is_served(&mut idle).await);
+
     let address = server.address;
     let open = tokio::spawn(async move { send(address, "POST /-/reload HTTP/1.1\r\nHost: x\r\n\r\n").await });
     let reload = server.reloads.recv().await.unwrap();
+
     server.stop.take().unwrap().send(()).unwrap();
     assert!(is_closed(&mut idle).await);
     assert!(TcpStream::connect(address).await.is_err(), "the server no longer listens");
     assert!(!server.done.is_finished(), "a request is open");
+
     reload.send(Ok(Vec::new())).unwrap();
     assert_eq!(open.await.unwrap().code, 200);
     timeout(HANGS, server.done).await.expect("the server returns").unwrap();
@@ -224,11 +254,13 @@ async fn shutdown_completes_open_requests_and_closes_the_rest() {
 async fn shutdown_ends_after_its_timeout() {
     let limits = ConnectionLimits { shutdown_timeout: Duration::from_millis(200), ..limits() };
     let mut server = start(&["a"], limits, true).await;
+
     let mut stream = connect(&server).await;
     stream.write_all(b"POST /-/reload HTTP/1.1\r\nHost: x\r\n\r\n").await.unwrap();
     let _unanswered = server.reloads.recv().await.unwrap();
     let mut incomplete = connect(&server).await;
     incomplete.write_all(b"GET / HT").await.unwrap();
+
     server.stop.take().unwrap().send(()).unwrap();
     timeout(HANGS, server.done).await.expect("the server returns").unwrap();
     assert!(is_closed(&mut stream).await);

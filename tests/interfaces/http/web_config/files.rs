@@ -27,7 +27,7 @@ fn errors(directory: &Authority, yaml: &str) -> String {
 
 pub(crate) const CERTIFICATE: &str = "cert_file: server.crt, key_file: server.key";
 
-/// All test cases of the exporter-toolkit, by their names there: the file in short, and its errors here; none if it is valid.
+/// Each case has its name in the exporter-toolkit, the file in short, and our errors, which are empty for a valid file.
 /// Where the toolkit decides differently, a comment says why.
 #[test]
 fn agrees_with_the_test_cases_of_the_toolkit() {
@@ -45,6 +45,7 @@ fn agrees_with_the_test_cases_of_the_toolkit() {
             text("server.key").trim_end()
         )
     };
+
     let cases: Vec<(&str, String, String)> = vec![
         (
             "tls_config_noAuth.requireandverifyclientcert.good.yml",
@@ -66,7 +67,7 @@ fn agrees_with_the_test_cases_of_the_toolkit() {
             tls("client_auth_type: RequireAndVerifyClientCert, client_ca_file: somefile.pem"),
             format!("web.yml:1:112: tls_server_config.client_ca_file: somefile.pem: {missing}"),
         ),
-        // Valid there, because the toolkit then trusts the authorities of the system. A test cannot rely on these.
+        // Valid in the toolkit, which then trusts the authorities of the system. A test cannot rely on those authorities.
         (
             "web_config_auth_clientCAs_missing.bad.yml",
             tls(&format!("{verify}, client_ca_file: ca.pem")),
@@ -257,7 +258,7 @@ fn agrees_with_the_test_cases_of_the_toolkit() {
             ),
             plain(""),
         ),
-        // Valid there. ring has no P-521, and no other curve may replace it.
+        // Valid in the toolkit. ring has no P-521, and no other curve may replace it.
         (
             "web_config_noAuth_someCurves.good.yml",
             tls("min_version: TLS13, curve_preferences: [CurveP521]"),
@@ -286,12 +287,14 @@ fn agrees_with_the_test_cases_of_the_toolkit() {
             plain(""),
         ),
     ];
-    let wrong: Vec<String> = cases
-        .iter()
-        .map(|(name, yaml, wanted)| (name, errors(&directory, yaml), wanted))
-        .filter(|(_, found, wanted)| found != *wanted)
-        .map(|(name, found, wanted)| format!("{name}\n  found  {found}\n  wanted {wanted}"))
-        .collect();
+
+    let mut wrong = Vec::new();
+    for (name, yaml, wanted) in &cases {
+        let found = errors(&directory, yaml);
+        if found != *wanted {
+            wrong.push(format!("{name}\n  found  {found}\n  wanted {wanted}"));
+        }
+    }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
@@ -303,6 +306,7 @@ fn refuses_settings_that_would_not_protect() {
     let directory = directory();
     directory.issue("other", "localhost");
     let tls = |more: &str| format!("tls_server_config: {{{CERTIFICATE}, {more}}}");
+
     for (yaml, wanted) in [
         (tls("min_version: TLS11"), "min_version: TLS11 is not spoken: it is broken; wanted TLS12 or TLS13"),
         (tls("min_version: TLS13, max_version: TLS12"), "min_version: is higher than max_version"),
@@ -337,7 +341,8 @@ fn refuses_settings_that_would_not_protect() {
         ("rate_limit: {interval: soon}".to_owned(), "rate_limit.interval: \"soon\" is not a duration"),
     ] {
         let found = errors(&directory, &yaml);
-        assert!(found.lines().count() == 1 && found.contains(wanted), "{yaml}\n{found}\n{wanted}");
+        assert_eq!(found.lines().count(), 1, "{yaml}\n{found}\n{wanted}");
+        assert!(found.contains(wanted), "{yaml}\n{found}\n{wanted}");
     }
 }
 
@@ -346,19 +351,21 @@ fn reports_all_errors_without_secrets() {
     let directory = directory();
     let key = std::fs::read_to_string(directory.path("server.key")).unwrap();
     let body = key.lines().nth(1).unwrap();
-    let text = errors(
-        &directory,
-        &format!(
-            "tls_server_config: {{key: '{body}', min: 1}}\nbasic_auth_users: {{a: {HASH}x, b: 12345678}}\nusers: {{}}"
-        ),
+
+    let yaml = format!(
+        "tls_server_config: {{key: '{body}', min: 1}}\nbasic_auth_users: {{a: {HASH}x, b: 12345678}}\nusers: {{}}"
     );
+    let text = errors(&directory, &yaml);
+
     assert_eq!(text.lines().count(), 5, "{text}");
     for secret in [body, HASH, "12345678"] {
         assert!(!text.contains(secret), "{text}");
     }
+
     let good = format!("tls_server_config: {{{CERTIFICATE}}}\nbasic_auth_users: {{alice: {HASH}}}");
     let shown = format!("{:?}", outcome(&directory, &good).unwrap());
-    assert!(shown.contains("1 users") && !shown.contains("$2y$"), "{shown}");
+    assert!(shown.contains("1 users"), "{shown}");
+    assert!(!shown.contains("$2y$"), "{shown}");
 }
 
 #[test]
@@ -367,7 +374,9 @@ fn notes_settings_without_effect() {
     let yaml = format!(
         "tls_server_config: {{{CERTIFICATE}, curve_preferences: [CurveP521, X25519], cipher_suites: [TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA, TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256]}}\nhttp_server_config: {{http2: true}}"
     );
+
     let notes = outcome(&directory, &yaml).unwrap().notes;
+
     let wanted = [
         "tls_server_config.cipher_suites: not offered: TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA",
         "tls_server_config.curve_preferences: not offered: CurveP521",
@@ -375,18 +384,21 @@ fn notes_settings_without_effect() {
     assert_eq!(notes, wanted);
 }
 
-/// So `config check` and a reload find its errors, too.
+/// `config check` and a reload thus find the errors of the web configuration, too.
 #[test]
 fn is_read_with_the_main_configuration() {
     let directory = directory();
     let main = directory.path("config.yaml");
     std::fs::write(&main, "clusters: [{name: a, seeds: [h]}]\nweb: {config_file: web.yml}").unwrap();
     let load = || config::load(&Sources { file: Some(main.clone()), ..Sources::default() });
+
     let text = load().unwrap_err().to_string();
     assert!(text.ends_with("/web.yml: cannot be read: No such file or directory (os error 2)"), "{text}");
+
     std::fs::write(directory.path("web.yml"), "basic_auth_user: {}").unwrap();
     let text = load().unwrap_err().to_string();
     assert!(text.ends_with("/web.yml:1:1: unknown key, did you mean `basic_auth_users`?"), "{text}");
+
     std::fs::write(directory.path("web.yml"), format!("basic_auth_users: {{alice: {HASH}}}")).unwrap();
     assert!(load().is_ok());
 }

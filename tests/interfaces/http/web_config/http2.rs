@@ -36,6 +36,7 @@ pub(crate) async fn handshake(
 ) -> std::io::Result<TlsStream<TcpStream>> {
     let mut config = Client::of(authority).config();
     config.alpn_protocols = offered.iter().map(|name| name.to_vec()).collect();
+
     let stream = TcpStream::connect(address).await?;
     let name = ServerName::try_from("localhost").unwrap();
     timeout(HANGS, TlsConnector::from(Arc::new(config)).connect(name, stream)).await.expect("a handshake")
@@ -72,6 +73,7 @@ impl Connection {
         for (name, value) in headers {
             request = request.header(*name, *value);
         }
+
         let response = async {
             let mut requests = self.requests.clone().ready().await?;
             requests.send_request(request.body(()).unwrap(), true)?.0.await
@@ -104,16 +106,18 @@ fn header<'a>(head: &'a response::Parts, name: &str) -> Option<&'a str> {
 async fn http2_is_preferred_unless_the_file_disables_it() {
     let authority = Authority::new();
     let server = serve(&authority, "").await;
-    let file = |http2: &str| {
+    let set_http2 = |http2: &str| {
         let path = write(&authority, "");
         let tls = std::fs::read_to_string(&path).unwrap();
         std::fs::write(path, format!("{tls}\nhttp_server_config: {{http2: {http2}}}")).unwrap();
     };
     let chosen = async |offered: &[&[u8]]| chosen_protocol(&authority, &server, offered).await;
+
     for (http2, is_enabled) in [(None, true), (Some("false"), false), (Some("true"), true)] {
         if let Some(http2) = http2 {
-            file(http2);
+            set_http2(http2);
         }
+
         let expected = if is_enabled { H2 } else { HTTP1 };
         assert_eq!(chosen(&[H2, HTTP1]).await.as_deref(), Some(expected), "{http2:?}");
         assert_eq!(
@@ -125,19 +129,20 @@ async fn http2_is_preferred_unless_the_file_disables_it() {
         assert_eq!(chosen(&[H2]).await.as_deref(), is_enabled.then_some(H2), "{http2:?}");
         assert_eq!(chosen(&[]).await, None);
     }
+
     // A change applies to new connections.
     let before = Connection::open(&authority, server.address, &Builder::new()).await;
-    file("false");
+    set_http2("false");
     assert_eq!(chosen(&[H2, HTTP1]).await.as_deref(), Some(HTTP1));
     assert_eq!(before.get("/metrics", &[]).await.0.status, 200);
 }
 
-/// As in Go: a list of cipher suites must have one that HTTP/2 requires, unless HTTP/2 is disabled, or only TLS 1.3 is
-/// enabled, to which the list does not apply. A list of suites of TLS 1.3 has none of them.
+/// As in Go, a list of cipher suites must have a suite that HTTP/2 requires. The suites of TLS 1.3 do not count.
+/// The rule does not apply if HTTP/2 is disabled, or if only TLS 1.3 is enabled, which ignores the list.
 #[test]
 fn refuses_cipher_suites_without_those_that_http2_requires() {
     let directory = directory();
-    for (list, good) in [
+    for (list, is_valid) in [
         ("cipher_suites: []", true),
         ("cipher_suites: [TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256]", true),
         ("cipher_suites: [TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256, TLS_AES_256_GCM_SHA384]", true),
@@ -149,12 +154,13 @@ fn refuses_cipher_suites_without_those_that_http2_requires() {
         ),
         ("cipher_suites: [TLS_AES_128_GCM_SHA256]", false),
     ] {
-        for (http2, good) in [("", good), ("http2: true", good), ("http2: false", true)] {
+        for (http2, is_valid) in [("", is_valid), ("http2: true", is_valid), ("http2: false", true)] {
             let yaml =
                 format!("tls_server_config: {{{CERTIFICATE}, {list}}}\nhttp_server_config: {{{http2}}}");
-            assert_eq!(outcome(&directory, &yaml).is_ok(), good, "{yaml}");
+            assert_eq!(outcome(&directory, &yaml).is_ok(), is_valid, "{yaml}");
         }
     }
+
     // Without TLS there is no HTTP/2.
     assert!(outcome(&directory, "http_server_config: {http2: true}").is_ok());
 }
@@ -164,29 +170,35 @@ async fn serves_the_same_as_http1() {
     let authority = Authority::new();
     let server = serve(&authority, "").await;
     let connection = Connection::open(&authority, server.address, &Builder::new()).await;
+
     let (head, body) = connection.get("/metrics", &[("accept", "application/openmetrics-text")]).await;
     assert_eq!(head.status, 200);
     assert_eq!(header(&head, "x-content-type-options"), Some("nosniff"));
     assert_eq!(header(&head, "content-length"), Some(&*body.len().to_string()));
     assert!(body.ends_with("# EOF\n"), "{body}");
+
     let (head, targets) = connection.get("/api/v1/sd", &[]).await;
     assert_eq!(head.status, 200);
     assert!(targets.contains(r#""targets":["localhost"]"#), "{targets}");
+
     assert_eq!(connection.get("/nothing", &[]).await.0.status, 404);
     assert_eq!(connection.request("POST", "/metrics", &[]).await.unwrap().0.status, 405);
+
     let (head, body) = connection.request("HEAD", "/metrics", &[]).await.unwrap();
     assert_eq!(head.status, 200);
     assert!(body.is_end_stream());
+
     assert_eq!(server.connections(), 1);
 }
 
-/// As `Connection: close` does over HTTP/1.1.
+/// The server ends the HTTP/2 connection, as `Connection: close` does over HTTP/1.1.
 #[tokio::test]
 async fn closes_connection_of_a_refused_client() {
     let authority = Authority::new();
     authority.issue("server", "localhost");
     let tls = std::fs::read_to_string(write(&authority, "")).unwrap();
     let hash = bcrypt::hash("wonder", 4).unwrap();
+
     for (more, code) in [
         (format!("basic_auth_users: {{alice: {hash}}}"), 401),
         ("rate_limit: {interval: 1h, burst: 0}".to_owned(), 429),
@@ -194,11 +206,13 @@ async fn closes_connection_of_a_refused_client() {
         let file = authority.path("web.yml");
         std::fs::write(&file, format!("{tls}\n{more}")).unwrap();
         let server = start_with_web_config(&file, limits()).await;
+
         let connection = Connection::open(&authority, server.address, &Builder::new()).await;
         assert_eq!(connection.get("/-/healthy", &[]).await.0.status, 200);
         let (head, _) = connection.get("/metrics", &[]).await;
         assert_eq!(head.status.as_u16(), code);
         assert_eq!(header(&head, "connection"), None);
+
         timeout(HANGS, connection.ended).await.expect("the end").unwrap().unwrap();
     }
 }
@@ -212,9 +226,11 @@ async fn shutdown_completes_open_requests_and_closes_the_rest() {
     idle.get("/metrics", &[]).await;
     let busy = Connection::open(&authority, server.address, Builder::new().initial_window_size(1000)).await;
     let (_, unread) = busy.request("GET", "/runbooks/split_brain", &[]).await.unwrap();
+
     server.stop.take().unwrap().send(()).unwrap();
     timeout(HANGS, idle.ended).await.expect("the end").unwrap().unwrap();
     assert!(!server.done.is_finished(), "a request is open");
+
     let body = timeout(HANGS, read_all(unread)).await.expect("the rest of the response");
     assert!(body.len() > 1000, "{body}");
     timeout(HANGS, server.done).await.expect("the server returns").unwrap();
@@ -234,6 +250,7 @@ async fn curl(authority: &Authority, server: &Server) -> String {
     ]);
     command.arg("--cacert").arg(authority.path("ca.pem"));
     command.arg("--connect-to").arg(format!("::{}", server.address)).arg("https://localhost/metrics");
+
     let output = spawn_blocking(move || command.output()).await.unwrap().unwrap();
     String::from_utf8(output.stdout).unwrap()
 }
@@ -243,9 +260,11 @@ async fn curl_uses_http2_unless_the_file_disables_it() {
     if !available("curl") {
         return;
     }
+
     let authority = Authority::new();
     let server = serve(&authority, "").await;
     assert_eq!(curl(&authority, &server).await, "2 200");
+
     let tls = std::fs::read_to_string(authority.path("web.yml")).unwrap();
     std::fs::write(authority.path("web.yml"), format!("{tls}\nhttp_server_config: {{http2: false}}"))
         .unwrap();
@@ -266,17 +285,19 @@ async fn record(server: SocketAddr) -> (SocketAddr, Arc<Mutex<Recorded>>) {
     let address = listener.local_addr().unwrap();
     let recorded: Arc<Mutex<Recorded>> = Arc::default();
     let shared = Arc::clone(&recorded);
+
     tokio::spawn(async move {
         while let Ok((client, _)) = listener.accept().await {
             shared.lock().unwrap().connections += 1;
             let shared = Arc::clone(&shared);
             let server = TcpStream::connect(server).await.unwrap();
-            let ((mut from_client, mut to_client), (mut from_server, mut to_server)) =
-                (client.into_split(), server.into_split());
+            let (mut from_client, mut to_client) = client.into_split();
+            let (mut from_server, mut to_server) = server.into_split();
+
             tokio::spawn(async move { tokio::io::copy(&mut from_client, &mut to_server).await });
             tokio::spawn(async move {
                 let mut bytes = Vec::new();
-                while from_server.read_buf(&mut bytes).await.is_ok_and(|count| count > 0) {
+                while let Ok(1..) = from_server.read_buf(&mut bytes).await {
                     to_client.write_all(&bytes).await.unwrap();
                     shared.lock().unwrap().responses.append(&mut bytes);
                 }
@@ -304,8 +325,10 @@ async fn assert_one_connection(http2: &str, protocol: &[u8]) {
     std::fs::write(&file, format!("{tls}\nhttp_server_config: {{http2: {http2}}}")).unwrap();
     let short = ConnectionLimits { header_timeout: Duration::from_millis(2500), ..limits() };
     let server = start_with_web_config(&file, short).await;
+
     let (address, recorded) = record(server.address).await;
     let prometheus = Prometheus::over_tls(&address.to_string(), &authority.path("ca.pem"));
+
     let scrapes = async {
         while !prometheus.is_one("count_over_time(up{job=\"tls\"}[1m]) >= bool 3") {
             sleep(Duration::from_millis(100)).await;
@@ -313,8 +336,10 @@ async fn assert_one_connection(http2: &str, protocol: &[u8]) {
     };
     timeout(HANGS * 3, scrapes).await.expect("scrapes");
     assert!(prometheus.is_one("min_over_time(up{job=\"tls\"}[1m])"));
+
     let recorded = recorded.lock().unwrap();
     assert_eq!(recorded.connections, 1);
+
     // The ALPN extension: its number, the lengths of its content, of the list and of the name, and the name.
     let length = protocol.len() as u8;
     let extension = [&[0, 16, 0, length + 3, 0, length + 1, length], protocol].concat();

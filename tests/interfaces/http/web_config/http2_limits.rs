@@ -18,7 +18,7 @@ use crate::common::web::{HANGS, Server, limits, start_with_web_config};
 /// A timeout that a test waits for.
 const SHORT: Duration = Duration::from_millis(400);
 
-/// The same for a timeout within which a handshake has to succeed, also on a busy machine.
+/// A timeout that a test waits for, and within which a handshake has to succeed, also on a busy machine.
 const HANDSHAKE: Duration = Duration::from_secs(3);
 
 const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
@@ -61,15 +61,16 @@ impl RawClient {
     /// Opens a connection with this flow-control window for each response, in bytes.
     async fn open(authority: &Authority, server: &Server, window: u32) -> Self {
         let (reader, mut writer) = split(handshake(authority, server.address, &[H2]).await.unwrap());
+
+        // Setting 4 is the initial window size.
+        let settings = [&[0, 4], &window.to_be_bytes()[..]].concat();
         writer.write_all(PREFACE).await.unwrap();
-        writer
-            .write_all(&frame(SETTINGS, 0, 0, &[&[0, 4], &window.to_be_bytes()[..]].concat()))
-            .await
-            .unwrap();
+        writer.write_all(&frame(SETTINGS, 0, 0, &settings)).await.unwrap();
+
         Self { reader, writer }
     }
 
-    /// `false` if the connection is closed.
+    /// Sends the bytes. Returns `false` if the connection is closed.
     async fn send(&mut self, bytes: &[u8]) -> bool {
         self.writer.write_all(bytes).await.is_ok() && self.writer.flush().await.is_ok()
     }
@@ -78,6 +79,7 @@ impl RawClient {
     async fn next(&mut self) -> Option<(u8, u8, Vec<u8>)> {
         let mut head = [0; 9];
         self.reader.read_exact(&mut head).await.ok()?;
+
         let mut payload = vec![0; u32::from_be_bytes([0, head[0], head[1], head[2]]) as usize];
         self.reader.read_exact(&mut payload).await.ok()?;
         Some((head[3], head[4], payload))
@@ -98,6 +100,7 @@ impl RawClient {
                 sleep(SHORT / 10).await;
             }
         };
+
         let closed = async {
             tokio::select! { () = read => {}, () = write => {} }
         };
@@ -132,31 +135,38 @@ fn ping(_: u32) -> Vec<u8> {
 async fn closes_connection_without_a_request() {
     let authority = Authority::new();
     let server = serve(&authority, ConnectionLimits { header_timeout: HANDSHAKE, ..limits() }).await;
+
     RawClient::open(&authority, &server, 1000).await.until_closed(ping).await;
+
     let mut begun = RawClient::open(&authority, &server, 1000).await;
     assert!(begun.send(&frame(HEADERS, END_STREAM, 1, &[0x82, 0x87])).await);
     begun.until_closed(|_| Vec::new()).await;
+
     Client::of(&authority).wait_until_served(&server).await;
     until_all_are_closed(&server).await;
 }
 
-/// Whether the header is sent in several frames or one frame in pieces, and whether or not another request is open.
+/// The header comes in several frames, or as one frame in pieces. With a window of 0, the first request is still open.
 #[tokio::test]
 async fn closes_connection_with_an_incomplete_second_request() {
     let authority = Authority::new();
     let limits = ConnectionLimits { idle_timeout: SHORT, request_timeout: SHORT, ..limits() };
     let server = serve(&authority, limits).await;
+
     for window in [0, 1 << 20] {
         let complete = request(1, "GET", "/metrics");
         let head = frame(HEADERS, END_STREAM, 3, &[0x82, 0x87]);
+
         let mut several = RawClient::open(&authority, &server, window).await;
         assert!(several.send(&[&*complete, &head].concat()).await);
         several.until_closed(|_| Vec::new()).await;
+
         let mut one = RawClient::open(&authority, &server, window).await;
         let begun = &frame(HEADERS, END_STREAM | END_HEADERS, 3, &[0x82; 100])[..10];
         assert!(one.send(&[&*complete, begun].concat()).await);
         one.until_closed(|_| vec![0x82]).await;
     }
+
     until_all_are_closed(&server).await;
 }
 
@@ -164,6 +174,7 @@ async fn closes_connection_with_an_incomplete_second_request() {
 async fn closes_connection_without_a_request_when_limit_is_reached() {
     let authority = Authority::new();
     let server = serve(&authority, ConnectionLimits { max_connections: 2, ..limits() }).await;
+
     let mut silent = Vec::new();
     for _ in 0..5 {
         silent.push(RawClient::open(&authority, &server, 1000).await);
@@ -177,33 +188,37 @@ async fn closes_idle_connection_although_it_sends_pings() {
     let server = serve(&authority, ConnectionLimits { idle_timeout: SHORT, ..limits() }).await;
     let mut idle = RawClient::open(&authority, &server, 1000).await;
     assert!(idle.send(&request(1, "HEAD", "/metrics")).await);
+
     idle.until_closed(ping).await;
     until_all_are_closed(&server).await;
 }
 
-/// Its flow-control window stays closed, or has room for a single byte. Other requests make no difference.
+/// The client's flow-control window stays closed, or has room for a single byte. Other requests make no difference.
 #[tokio::test]
 async fn closes_connection_whose_client_does_not_take_a_response() {
     let authority = Authority::new();
     let server = serve(&authority, ConnectionLimits { request_timeout: SHORT, ..limits() }).await;
+
     for window in [0, 1] {
         let mut client = RawClient::open(&authority, &server, window).await;
         assert!(client.send(&request(1, "GET", "/metrics")).await);
         Client::of(&authority).wait_until_served(&server).await;
         client.until_closed(|n| request(3 + 2 * n, "HEAD", "/metrics")).await;
     }
+
     until_all_are_closed(&server).await;
 }
 
 #[tokio::test]
 async fn serves_client_that_reads_slowly() {
     let authority = Authority::new();
-    let server =
-        serve(&authority, ConnectionLimits { header_timeout: HANDSHAKE, idle_timeout: SHORT, ..limits() })
-            .await;
+    let limits = ConnectionLimits { header_timeout: HANDSHAKE, idle_timeout: SHORT, ..limits() };
+    let server = serve(&authority, limits).await;
+
     let slow = Connection::open(&authority, server.address, Builder::new().initial_window_size(500)).await;
     let (head, mut body) = slow.request("GET", "/runbooks/split_brain", &[]).await.unwrap();
     let length: usize = head.headers["content-length"].to_str().unwrap().parse().unwrap();
+
     // Longer than both timeouts, which the server checks once a second.
     sleep(HANDSHAKE + Duration::from_secs(1)).await;
     let mut taken = 0;
@@ -213,6 +228,7 @@ async fn serves_client_that_reads_slowly() {
         body.flow_control().release_capacity(data.len()).unwrap();
         sleep(SHORT / 10).await;
     }
+
     assert_eq!(taken, length);
 }
 
@@ -221,16 +237,21 @@ async fn refuses_more_than_16_open_requests_of_a_connection() {
     let authority = Authority::new();
     let server = serve(&authority, limits()).await;
     let mut client = RawClient::open(&authority, &server, 0).await;
+
     let all: Vec<u8> = (0..100).flat_map(|n| request(1 + 2 * n, "GET", "/metrics")).collect();
     assert!(client.send(&all).await);
-    let (mut answered, mut refused) = (0, 0);
+
+    let mut answered = 0;
+    let mut refused = 0;
     while answered + refused < 100 {
         let (frame_type, _, payload) =
             timeout(HANGS, client.next()).await.expect("a frame").expect("an open connection");
         answered += usize::from(frame_type == HEADERS);
         refused += usize::from(frame_type == RST_STREAM && payload == REFUSED_STREAM);
     }
-    assert_eq!((answered, refused), (16, 84));
+
+    assert_eq!(answered, 16);
+    assert_eq!(refused, 84);
     let text = server.own_metrics();
     let counted = "rediscluster_exporter_http_requests_total{handler=\"/metrics\",code=\"200\"} 16\n";
     assert!(text.contains(counted), "{text}");
@@ -243,10 +264,13 @@ async fn refuses_large_headers() {
     let server = serve(&authority, limits()).await;
     let connection = Connection::open(&authority, server.address, &Builder::new()).await;
     let large = "x".repeat(20_000);
+
     let (head, _) = connection.request("GET", "/metrics", &[("a", &large)]).await.unwrap();
     assert_eq!(head.status, StatusCode::OK);
+
     let (head, _) = connection.request("GET", "/metrics", &[("a", &large), ("b", &large)]).await.unwrap();
     assert_eq!(head.status, StatusCode::REQUEST_HEADER_FIELDS_TOO_LARGE);
+
     // A header without end.
     let mut endless = RawClient::open(&authority, &server, 1000).await;
     assert!(endless.send(&frame(HEADERS, END_STREAM, 1, &[0x82, 0x87])).await);
@@ -255,7 +279,7 @@ async fn refuses_large_headers() {
     assert!(is_served(&authority, &server).await);
 }
 
-/// Rapid reset: requests that are cancelled at once.
+/// The attack "rapid reset" sends requests and cancels each at once.
 #[tokio::test]
 async fn closes_connection_that_cancels_many_requests() {
     let authority = Authority::new();
@@ -265,6 +289,7 @@ async fn closes_connection_that_cancels_many_requests() {
         let one = |stream| [request(stream, "GET", "/metrics"), frame(RST_STREAM, 0, stream, &[0, 0, 0, 8])];
         (0..100).flat_map(|k| one(1 + 2 * (100 * n + k)).concat()).collect()
     };
+
     client.until_closed(many).await;
     assert!(is_served(&authority, &server).await);
 }

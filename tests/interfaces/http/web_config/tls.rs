@@ -65,8 +65,10 @@ impl<'a> Client<'a> {
     pub(crate) fn config(&self) -> ClientConfig {
         let mut roots = RootCertStore::empty();
         roots.add(CertificateDer::from_pem_file(self.authority.path("ca.pem")).unwrap()).unwrap();
+
         let builder = ClientConfig::builder_with_provider(Arc::new(self.provider.clone()));
         let builder = builder.with_protocol_versions(&self.versions).unwrap().with_root_certificates(roots);
+
         let Some((certificate, key)) = &self.identity else { return builder.with_no_client_auth() };
         let chain = vec![CertificateDer::from_pem_file(certificate).unwrap()];
         builder.with_client_auth_cert(chain, PrivateKeyDer::from_pem_file(key).unwrap()).unwrap()
@@ -78,11 +80,14 @@ impl<'a> Client<'a> {
         let name = ServerName::try_from("localhost").unwrap();
         let stream = TcpStream::connect(address).await?;
         let mut stream = timeout(HANGS, connector.connect(name, stream)).await.expect("a handshake")?;
+
         let request = "GET /metrics HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
         stream.write_all(request.as_bytes()).await?;
+
         let mut bytes = Vec::new();
         // With TLS 1.3, the server refuses a client certificate only after the handshake.
         timeout(HANGS, stream.read_to_end(&mut bytes)).await.expect("a response")?;
+
         let tls = stream.get_ref().1;
         Ok(Scrape {
             answer: answer(&bytes),
@@ -99,7 +104,7 @@ impl<'a> Client<'a> {
         }
     }
 
-    /// For a server with timeouts so short that any client may exceed them on a busy machine.
+    /// Scrapes until the server responds. On a busy machine, any client may exceed the short timeouts of a test.
     pub(crate) async fn wait_until_served(&self, server: &Server) {
         timeout(HANGS, async { while !self.is_served(server).await {} }).await.expect("a response");
     }
@@ -116,22 +121,25 @@ fn self_signed(authority: &Authority, name: &str, is_ca: bool) -> Identity {
 }
 
 fn write_identity(authority: &Authority, name: &str, certificate: &str, key: &KeyPair) -> Identity {
-    let paths = (authority.path(&format!("{name}.pem")), authority.path(&format!("{name}.key")));
-    std::fs::write(&paths.0, certificate).unwrap();
-    std::fs::write(&paths.1, key.serialize_pem()).unwrap();
-    paths
+    let certificate_file = authority.path(&format!("{name}.pem"));
+    let key_file = authority.path(&format!("{name}.key"));
+    std::fs::write(&certificate_file, certificate).unwrap();
+    std::fs::write(&key_file, key.serialize_pem()).unwrap();
+    (certificate_file, key_file)
 }
 
 #[tokio::test]
 async fn refuses_plain_http() {
     let authority = Authority::new();
     let server = serve(&authority, "").await;
+
     let scrape = Client::of(&authority).scrape(server.address).await.unwrap();
     assert_eq!(scrape.answer.code, 200);
+
     let mut plain = TcpStream::connect(server.address).await.unwrap();
     plain.write_all(b"GET /metrics HTTP/1.1\r\nHost: x\r\n\r\n").await.unwrap();
     let mut bytes = Vec::new();
-    // A TLS alert or a reset.
+    // The connection ends with a TLS alert or a reset.
     drop(timeout(HANGS, plain.read_to_end(&mut bytes)).await.expect("an end"));
     assert!(!bytes.starts_with(b"HTTP"), "{bytes:?}");
 }
@@ -140,17 +148,18 @@ async fn refuses_plain_http() {
 async fn uses_versions_cipher_suites_and_curves_of_the_file() {
     let authority = Authority::new();
     let server = serve(&authority, "min_version: TLS13").await;
+
     let mut old = Client::of(&authority);
     old.versions = vec![&version::TLS12];
     assert!(!old.is_served(&server).await);
     assert!(Client::of(&authority).is_served(&server).await);
 
-    let (aes128, aes256) =
-        ("TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256", "TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384");
+    let aes128 = "TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256";
+    let aes256 = "TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384";
     for (list, prefer, wanted) in [
         (format!("{aes128}, {aes256}"), "true", aes128),
         (format!("{aes256}, {aes128}"), "true", aes256),
-        // The order of the client.
+        // The order of the client decides.
         (format!("{aes128}, {aes256}"), "false", aes256),
         (aes128.to_owned(), "false", aes128),
     ] {
@@ -161,10 +170,12 @@ async fn uses_versions_cipher_suites_and_curves_of_the_file() {
         let scrape = Client::of(&authority).scrape(server.address).await.unwrap();
         assert_eq!(scrape.suite, wanted, "{list} {prefer}");
     }
+
     for (list, wanted) in [("CurveP384", "secp384r1"), ("CurveP521, CurveP256", "secp256r1")] {
         write(&authority, &format!("curve_preferences: [{list}]"));
         let scrape = Client::of(&authority).scrape(server.address).await.unwrap();
         assert_eq!(scrape.curve, wanted);
+
         let mut other = Client::of(&authority);
         other.provider.kx_groups = vec![ring::kx_group::X25519];
         assert!(!other.is_served(&server).await);
@@ -173,10 +184,13 @@ async fn uses_versions_cipher_suites_and_curves_of_the_file() {
 
 #[tokio::test]
 async fn checks_client_certificate_by_client_auth_type() {
-    let (authority, other_authority) = (Authority::new(), Authority::new());
+    let authority = Authority::new();
+    let other_authority = Authority::new();
     let signed = authority.issue("client", "prometheus.test");
     let foreign = other_authority.issue("client", "prometheus.test");
     let server = serve(&authority, "").await;
+
+    // Each row: the type, and whether a client is served without a certificate, with a foreign one, and with a signed one.
     for (kind, wanted) in [
         ("NoClientCert", [true, true, true]),
         ("RequestClientCert", [true, true, true]),
@@ -187,6 +201,7 @@ async fn checks_client_certificate_by_client_auth_type() {
     ] {
         let ca = if kind == "NoClientCert" { "" } else { "client_ca_file: ca.pem" };
         write(&authority, &format!("client_auth_type: {kind}, {ca}"));
+
         for versions in [vec![&version::TLS13], vec![&version::TLS12]] {
             for (identity, wanted) in
                 [None, Some(foreign.clone()), Some(signed.clone())].into_iter().zip(wanted)
@@ -203,7 +218,9 @@ async fn checks_client_certificate_by_client_auth_type() {
 async fn accepts_self_signed_client_certificate_in_client_ca_file() {
     let authority = Authority::new();
     let server = serve(&authority, "").await;
-    let (plain, ca) = (self_signed(&authority, "plain", false), self_signed(&authority, "ca-like", true));
+    let plain = self_signed(&authority, "plain", false);
+    let ca = self_signed(&authority, "ca-like", true);
+
     for (trusted, file) in [(&plain, "plain.pem"), (&ca, "ca-like.pem")] {
         write(&authority, &format!("client_auth_type: RequireAndVerifyClientCert, client_ca_file: {file}"));
         for identity in [&plain, &ca] {
@@ -211,11 +228,14 @@ async fn accepts_self_signed_client_certificate_in_client_ca_file() {
             assert_eq!(client.is_served(&server).await, identity == trusted, "{file}");
         }
     }
+
+    // An expired certificate is refused, although the file has it.
     let key = KeyPair::generate().unwrap();
     let mut params = CertificateParams::new(vec!["old.test".to_owned()]).unwrap();
     params.not_before = rcgen::date_time_ymd(2001, 1, 1);
     params.not_after = rcgen::date_time_ymd(2002, 1, 1);
     let old = write_identity(&authority, "old", &params.self_signed(&key).unwrap().pem(), &key);
+
     write(&authority, "client_auth_type: RequireAndVerifyClientCert, client_ca_file: old.pem");
     assert!(!Client::of(&authority).with(Some(old)).is_served(&server).await);
 }
@@ -230,6 +250,7 @@ async fn accepts_only_clients_with_an_allowed_name() {
     params.subject_alt_names.push(SanType::Rfc822Name("a@b.test".try_into().unwrap()));
     let certificate = params.signed_by(&key, &authority.issuer).unwrap();
     let identity = write_identity(&authority, "named", &certificate.pem(), &key);
+
     let server = serve(&authority, "").await;
     for (allowed, wanted) in [
         ("a.test", true),
@@ -259,18 +280,23 @@ async fn uses_new_certificate_when_the_files_change() {
     let server = serve(&authority, "").await;
     let client = Client::of(&authority);
     let first = client.scrape(server.address).await.unwrap().certificate;
-    let issued = authority.issue("next", "localhost");
+
+    let (next_certificate, next_key) = authority.issue("next", "localhost");
     // The new certificate does not match the old key: the old pair stays in use.
-    std::fs::rename(issued.0, authority.path("server.pem")).unwrap();
+    std::fs::rename(next_certificate, authority.path("server.pem")).unwrap();
     assert_eq!(client.scrape(server.address).await.unwrap().certificate, first);
-    std::fs::rename(issued.1, authority.path("server.key")).unwrap();
+
+    std::fs::rename(next_key, authority.path("server.key")).unwrap();
     let second = client.scrape(server.address).await.unwrap().certificate;
     assert_ne!(second, first);
+
     // Without the files, the server keeps its certificate until there is a new one.
     std::fs::remove_file(authority.path("server.pem")).unwrap();
     assert_eq!(client.scrape(server.address).await.unwrap().certificate, second);
+
     authority.issue("server", "localhost");
     assert_ne!(client.scrape(server.address).await.unwrap().certificate, second);
+
     // A file without a certificate would turn TLS off.
     for open in ["", "tls_server_config: {}", "http_server_config: {http2: false}"] {
         std::fs::write(authority.path("web.yml"), open).unwrap();
@@ -297,6 +323,7 @@ async fn serves_others_while_handshakes_are_incomplete() {
     authority.issue("server", "localhost");
     let unlimited = ConnectionLimits { header_timeout: HOUR, ..limits() };
     let server = start_with_web_config(&write(&authority, ""), unlimited).await;
+
     let silent = begin_handshakes(&server).await;
     for _ in 0..5 {
         assert!(Client::of(&authority).is_served(&server).await);
@@ -310,6 +337,7 @@ async fn closes_incomplete_handshakes_after_the_header_timeout() {
     authority.issue("server", "localhost");
     let short = ConnectionLimits { header_timeout: Duration::from_millis(500), ..limits() };
     let server = start_with_web_config(&write(&authority, ""), short).await;
+
     for mut stream in begin_handshakes(&server).await {
         drop(timeout(HANGS, stream.read_to_end(&mut Vec::new())).await.expect("the end"));
     }
@@ -320,9 +348,9 @@ async fn closes_incomplete_handshakes_after_the_header_timeout() {
 async fn closes_incomplete_handshakes_when_limit_is_reached() {
     let authority = Authority::new();
     authority.issue("server", "localhost");
-    let server =
-        start_with_web_config(&write(&authority, ""), ConnectionLimits { max_connections: 3, ..limits() })
-            .await;
+    let limits = ConnectionLimits { max_connections: 3, ..limits() };
+    let server = start_with_web_config(&write(&authority, ""), limits).await;
+
     let client = Client::of(&authority);
     let mut silent = Vec::new();
     for _ in 0..10 {
@@ -337,6 +365,7 @@ async fn shutdown_closes_incomplete_handshakes() {
     let mut server = serve(&authority, "").await;
     let mut silent = TcpStream::connect(server.address).await.unwrap();
     assert!(Client::of(&authority).is_served(&server).await);
+
     server.stop.take().unwrap().send(()).unwrap();
     timeout(HANGS / 2, server.done).await.expect("the server returns").unwrap();
     drop(timeout(HANGS, silent.read_u8()).await.expect("the end"));
