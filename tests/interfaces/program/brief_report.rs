@@ -119,11 +119,10 @@ fn leading_problem_has_every_step_and_command_of_the_whole_report_at_any_width()
     for state in captures::states().iter().filter(|state| state.server == "valkey-9.1.2") {
         let result = check_recorded(state);
         let whole = render_text([&result].into_iter());
+        let is_part_of_step =
+            |line: &&str| line.starts_with("     ") || line.trim_start().starts_with(char::is_numeric);
         let steps = whole.lines().skip_while(|line| !line.starts_with("  1. "));
-        let steps =
-            Vec::from_iter(steps.take_while(|line| {
-                line.starts_with("     ") || line.trim_start().starts_with(char::is_numeric)
-            }));
+        let steps = Vec::from_iter(steps.take_while(is_part_of_step));
         faults += usize::from(!steps.is_empty());
 
         for width in [80, 200] {
@@ -171,7 +170,8 @@ fn long_names_and_ipv6_addresses_leave_room_for_the_signals() {
         let screen = render(&check("orders", &fail(cluster, &["r2"])), 80);
 
         assert_only_commands_are_wider(&screen, 80);
-        assert!(screen.contains(shown) && list_headings(&screen).contains(&"MEMORY"), "{screen}");
+        assert!(screen.contains(shown), "{screen}");
+        assert!(list_headings(&screen).contains(&"MEMORY"), "{screen}");
     }
 }
 
@@ -200,18 +200,17 @@ fn thousand_nodes_fit_one_screen() {
 #[test]
 fn ratio_of_an_almost_empty_node_is_shown_only_if_it_wastes_much() {
     let small = |cluster: Cluster, name, ratio, wasted| {
-        cluster.info(name, "used_memory", "2000000").info(name, "mem_fragmentation_ratio", ratio).info(
-            name,
-            "mem_fragmentation_bytes",
-            wasted,
-        )
+        let cluster = cluster.info(name, "used_memory", "2000000");
+        cluster.info(name, "mem_fragmentation_ratio", ratio).info(name, "mem_fragmentation_bytes", wasted)
     };
-    let cluster = small(small(filled(3), "m1", "5.00", "8000000"), "m2", "251.00", "500000000");
+    let cluster = small(filled(3), "m1", "5.00", "8000000");
+    let cluster = small(cluster, "m2", "251.00", "500000000");
 
     let screen = render(&check("orders", &cluster), 200);
 
     let find_row = |node| screen.lines().find(|line| line.starts_with(node)).unwrap();
-    assert!(find_row("10.0.0.1:").contains(" low ") && !screen.contains("5.00"), "{screen}");
+    assert!(find_row("10.0.0.1:").contains(" low "), "{screen}");
+    assert!(!screen.contains("5.00"), "{screen}");
     assert!(find_row("10.0.0.2:").contains(" 251.00 "), "{screen}");
 }
 
@@ -234,7 +233,8 @@ fn worst_of_several_clusters_comes_first_and_alone_has_steps() {
 
     for screen in [&few, &many] {
         assert!(screen.starts_with("orders: P1 "), "{screen}");
-        assert!(screen.contains("\ncarts: P2 ") && screen.contains("P2 node_failed: "), "{screen}");
+        assert!(screen.contains("\ncarts: P2 "), "{screen}");
+        assert!(screen.contains("P2 node_failed: "), "{screen}");
         assert_eq!(screen.matches("\n  1. ").count(), 1, "{screen}");
     }
     assert_eq!(few.matches("\nPRIMARY").count(), 3, "{few}");
@@ -256,11 +256,10 @@ fn check_without_result_is_shown_only_if_it_decides_the_verdict_or_can_be_mended
     let [healthy, denied, hidden] = [filled(3), denied, hidden].map(|it| render(&check("orders", &it), 200));
 
     assert!(!healthy.contains("No result"), "{healthy}");
-    assert!(denied.contains("may not read the settings") && denied.contains("ACL SETUSER"), "{denied}");
-    assert!(
-        hidden.starts_with("orders: unknown") && hidden.contains("No result for slots_uncovered"),
-        "{hidden}"
-    );
+    assert!(denied.contains("may not read the settings"), "{denied}");
+    assert!(denied.contains("ACL SETUSER"), "{denied}");
+    assert!(hidden.starts_with("orders: unknown"), "{hidden}");
+    assert!(hidden.contains("No result for slots_uncovered"), "{hidden}");
 }
 
 #[test]
@@ -271,5 +270,6 @@ fn names_from_servers_cannot_control_the_terminal() {
 
     let screen = options.render([&check("orders", &cluster)].into_iter());
 
-    assert!(screen.contains("\u{1b}[1m") && !screen.contains("\u{1b}[2J"), "{screen:?}");
+    assert!(screen.contains("\u{1b}[1m"), "{screen:?}");
+    assert!(!screen.contains("\u{1b}[2J"), "{screen:?}");
 }

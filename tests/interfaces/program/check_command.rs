@@ -24,6 +24,7 @@ struct Run {
 fn run(arguments: &[&str]) -> Run {
     let mut command = Command::new(env!("CARGO_BIN_EXE_redis-cluster-exporter"));
     let output = command.env_clear().args(arguments).output().unwrap();
+
     let text = |bytes| String::from_utf8(bytes).unwrap();
     let run = Run {
         code: output.status.code().expect("no signal"),
@@ -72,7 +73,10 @@ fn codes(report: &Json) -> Vec<String> {
 fn assert_documented_form(report: &Json, what: &str) {
     assert_eq!(keys(report), ["clusters", "version"], "{what}");
     assert_eq!(report["version"], 1, "{what}");
-    for cluster in report["clusters"].as_array().unwrap() {
+
+    let clusters = report["clusters"].as_array().unwrap();
+    assert!(!clusters.is_empty(), "{what}");
+    for cluster in clusters {
         let wanted = [
             "findings",
             "impact",
@@ -86,6 +90,7 @@ fn assert_documented_form(report: &Json, what: &str) {
         ];
         assert_eq!(keys(cluster), wanted, "{what}");
         assert!(cluster["judged_at"].as_f64().unwrap() > 1.7e9, "{what}");
+
         let verdict = cluster["verdict"].as_str().unwrap();
         let mut worst = "ok";
         for finding in cluster["findings"].as_array().unwrap() {
@@ -106,16 +111,19 @@ fn assert_documented_form(report: &Json, what: &str) {
                 "summary",
             ];
             assert_eq!(keys(finding), wanted, "{what}");
+
             let code = finding["check"].as_str().unwrap();
             let row = CHECKS.iter().find(|check| check.code == code).expect("a code of the table");
             let severity = row.severity.as_str();
             assert_eq!(finding["severity"], severity, "{what}");
             worst = if worst == "ok" { severity } else { worst.min(severity) };
+
             assert!(finding["since"].as_f64().unwrap() > 1.7e9, "{what}");
             assert_eq!(finding["runbook"], format!("/runbooks/{code}"), "{what}");
             assert!(!finding["summary"].as_str().unwrap().is_empty(), "{what}");
             assert!(finding["evidence"].is_object(), "{what}");
             assert!(finding["commands"].as_array().unwrap().iter().all(Json::is_string), "{what}");
+
             for (key, value) in finding["subject"].as_object().unwrap() {
                 let applies = match key.as_str() {
                     "slots" | "shard" => value.as_str().is_some_and(|text| !text.is_empty()),
@@ -128,6 +136,7 @@ fn assert_documented_form(report: &Json, what: &str) {
             }
         }
         assert!(verdict == worst || (verdict == "unknown" && worst != "P1"), "{what}: {verdict}, {worst}");
+
         for unknown in cluster["unknown"].as_array().unwrap() {
             assert_eq!(keys(unknown), ["check", "why"], "{what}");
             assert!(CHECKS.iter().any(|check| unknown["check"] == check.code), "{what}");
@@ -145,19 +154,23 @@ fn copy(from: &Path, to: &Path) {
 
 #[test]
 fn exit_code_is_that_of_the_worst_finding() {
-    let expected = [("healthy", 0, "ok"), ("replica_killed", 1, "P2"), ("split_brain_active", 2, "P1")];
-    for state in captures::states() {
-        let Some((_, code, verdict)) = expected.into_iter().find(|(name, ..)| *name == state.name) else {
-            continue;
-        };
-        let text = check_from(&[&state.dir], &[]);
-        assert_eq!(text.code, code, "{state}: {}{}", text.out, text.err);
-        assert!(text.out.starts_with(&format!("default: {verdict} ")), "{state}: {}", text.out);
-        let report = check_from(&[&state.dir], &["--format", "json"]);
-        assert_eq!(report.code, code, "{state}");
-        let report = json_of(&report);
-        assert_documented_form(&report, &state.to_string());
-        assert_eq!(report["clusters"][0]["verdict"], verdict, "{state}");
+    let states = captures::states();
+    for (name, code, verdict) in
+        [("healthy", 0, "ok"), ("replica_killed", 1, "P2"), ("split_brain_active", 2, "P1")]
+    {
+        let recorded = Vec::from_iter(states.iter().filter(|state| state.name == name));
+        assert!(!recorded.is_empty(), "{name}");
+        for state in recorded {
+            let text = check_from(&[&state.dir], &[]);
+            assert_eq!(text.code, code, "{state}: {}{}", text.out, text.err);
+            assert!(text.out.starts_with(&format!("default: {verdict} ")), "{state}: {}", text.out);
+
+            let report = check_from(&[&state.dir], &["--format", "json"]);
+            assert_eq!(report.code, code, "{state}");
+            let report = json_of(&report);
+            assert_documented_form(&report, &state.to_string());
+            assert_eq!(report["clusters"][0]["verdict"], verdict, "{state}");
+        }
     }
 }
 
@@ -165,13 +178,12 @@ fn exit_code_is_that_of_the_worst_finding() {
 fn verdict_is_unknown_when_one_node_of_six_replies() {
     let dir = TempDir::new().unwrap();
     copy(&captures::state("redis-7.0.15", "healthy").dir.join("r1"), &dir.path().join("r1"));
+
     let run = check_from(&[dir.path()], &[]);
     assert_eq!(run.code, 3, "{}", run.out);
-    assert!(
-        run.out.starts_with("default: unknown ") && run.out.contains("checks with unknown result:"),
-        "{}",
-        run.out
-    );
+    assert!(run.out.starts_with("default: unknown "), "{}", run.out);
+    assert!(run.out.contains("checks with unknown result:"), "{}", run.out);
+
     let report = json_from(&[dir.path()]);
     assert_documented_form(&report, "one node");
     assert_eq!(report["clusters"][0]["verdict"], "unknown");
@@ -180,7 +192,11 @@ fn verdict_is_unknown_when_one_node_of_six_replies() {
 #[test]
 fn json_report_has_the_documented_form_for_every_recorded_state() {
     // One server version with every kind of state is enough, because each state starts the program.
-    for state in captures::states().iter().filter(|state| state.server == "valkey-9.1.2") {
+    let mut states = captures::states();
+    states.retain(|state| state.server == "valkey-9.1.2");
+    assert!(!states.is_empty());
+
+    for state in states {
         let run = check_from(&[&state.dir], &["--format", "json"]);
         assert_documented_form(&json_of(&run), &state.to_string());
         assert!((0..=3).contains(&run.code), "{state}: {}", run.code);
@@ -202,10 +218,15 @@ fn text_reports_are_up_to_date() {
 fn two_captures_are_processed_as_two_polls() {
     let state = |name: &str| captures::state("redis-8.6.3", name).dir;
     let unknown = |report: &Json| report["clusters"][0]["unknown"].as_array().unwrap().len();
-    let (before, after) = (state("healthy"), state("healthy_10s"));
-    let (one, two) = (json_from(&[&after]), json_from(&[&before, &after]));
+    let before = state("healthy");
+    let after = state("healthy_10s");
+
+    let one = json_from(&[&after]);
+    let two = json_from(&[&before, &after]);
+
     assert_documented_form(&two, "two polls");
     assert!(unknown(&two) < unknown(&one), "{one:#} {two:#}");
+
     let split = state("split_brain_active");
     let two = json_from(&[&split, &split]);
     assert!(codes(&two).contains(&"split_brain".to_owned()), "{two:#}");
@@ -220,6 +241,7 @@ fn invalid_capture_is_an_error() {
     fs::write(path("broken/m1/_meta.json"), "{}").unwrap();
     fs::write(path("broken/m1/INFO.resp"), "$9\r\nshort").unwrap();
     fs::create_dir_all(path("empty/m1")).unwrap();
+
     let errors = [
         ("absent", "absent: No such file or directory"),
         ("file", "file: found no output of CLUSTER NODES"),
@@ -228,8 +250,10 @@ fn invalid_capture_is_an_error() {
     ];
     for (name, text) in errors {
         let run = check_from(&[&path(name)], &["--format", "json"]);
-        assert_eq!((run.code, run.out.as_str()), (4, ""), "{name}: {}", run.err);
-        assert!(run.err.contains(text) && run.err.lines().count() == 1, "{name}: {}", run.err);
+        assert_eq!(run.code, 4, "{name}: {}", run.err);
+        assert_eq!(run.out, "", "{name}: {}", run.err);
+        assert!(run.err.contains(text), "{name}: {}", run.err);
+        assert_eq!(run.err.lines().count(), 1, "{name}: {}", run.err);
     }
 }
 
@@ -252,10 +276,13 @@ fn capture_of(served: &Served, dir: &Path, more: &[&str]) -> Run {
 fn capture_gives_the_same_findings_as_the_live_nodes() {
     let served = faulty_cluster();
     let dir = TempDir::new().unwrap();
-    let (first, second) = (dir.path().join("first"), dir.path().join("second"));
+    let first = dir.path().join("first");
+    let second = dir.path().join("second");
+
     let output = capture_of(&served, &first, &[]).out;
     assert!(output.starts_with("6 nodes written to "), "{output}");
     capture_of(&served, &second, &[]);
+
     let live = run(&[&["check", &served.seed("m1"), "--format", "json"], &POLL_FLAGS[..]].concat());
     assert_eq!(live.code, 2, "{}", live.err);
     let live = json_of(&live);
@@ -263,6 +290,7 @@ fn capture_gives_the_same_findings_as_the_live_nodes() {
     assert_eq!(codes(&live)[0], "slots_uncovered");
     assert!(codes(&live).contains(&"config_drift".to_owned()));
     assert_eq!(findings(&json_from(&[&first, &second])), findings(&live));
+
     // An existing capture is not overwritten.
     let again = run(&["capture", &served.seed("m1"), "--out", utf8(&first)]);
     assert_eq!(again.code, 1, "{}", again.out);
@@ -290,9 +318,12 @@ fn assert_absent(dir: &Path, secrets: &[String], what: &str) {
 fn anonymised_capture_contains_no_host_and_gives_the_same_findings() {
     let served = faulty_cluster();
     let dir = TempDir::new().unwrap();
-    let (plain, anonymised) = (dir.path().join("plain"), dir.path().join("anonymised"));
+    let plain = dir.path().join("plain");
+    let anonymised = dir.path().join("anonymised");
+
     capture_of(&served, &plain, &[]);
     capture_of(&served, &anonymised, &["--anonymise"]);
+
     let replies: Vec<_> = capture::read(&plain).unwrap().into_iter().map(|(_, replies)| replies).collect();
     let secrets = secrets(&replies);
     assert!(secrets.len() > 6, "{secrets:?}");
@@ -314,6 +345,7 @@ fn secrets(replies: &[Replies]) -> Vec<String> {
             secrets.extend(endpoint.rsplit_once(':').map(|(host, _)| host.to_owned()));
             secrets.push(name.split(',').next().unwrap_or_default().to_owned());
         }
+
         for line in text(CommandId::Info).lines() {
             let Some((key, value)) = line.split_once(':') else { continue };
             let identifying =
@@ -322,8 +354,10 @@ fn secrets(replies: &[Replies]) -> Vec<String> {
                 secrets.push(value.trim().to_owned());
             }
         }
+
         secrets.push(text(CommandId::ShardId).trim().to_owned());
     }
+
     // `::1` is the same everywhere, and an id of zeros stands for none.
     let is_identifying = |secret: &String| secret.len() > 3 && secret.bytes().any(|c| c != b'0');
     secrets.retain(is_identifying);
@@ -334,27 +368,33 @@ fn secrets(replies: &[Replies]) -> Vec<String> {
 
 /// Code, slots and number of nodes of each finding: the parts that anonymisation does not change.
 fn summarize_findings(report: &Json) -> Vec<(String, Json, usize)> {
-    let one = |finding: &Json| {
+    let summarize = |finding: &Json| {
         let subject = &finding["subject"];
         let nodes = subject["nodes"].as_array().map_or(0, Vec::len);
         (finding["check"].as_str().unwrap().to_owned(), subject["slots"].clone(), nodes)
     };
-    let mut outline: Vec<_> = findings(report).iter().map(one).collect();
-    outline.sort_by_key(|one| format!("{one:?}"));
-    outline
+
+    let mut summaries: Vec<_> = findings(report).iter().map(summarize).collect();
+    summaries.sort_by_key(|summary| format!("{summary:?}"));
+    summaries
 }
 
 #[test]
 fn anonymised_zones_give_the_same_findings() {
-    let zone = |name: &str| if name.ends_with('1') { "eu-somewhere-1" } else { "eu-somewhere-2" };
-    let zoned = |cluster: Cluster, name: &String| cluster.info(name, "availability_zone", zone(name));
-    let cluster = Cluster::healthy(3, 1);
-    let mut replies = cluster.names().iter().fold(cluster.clone(), zoned).replies();
+    let mut cluster = Cluster::healthy(3, 1);
+    for name in cluster.names() {
+        let zone = if name.ends_with('1') { "eu-somewhere-1" } else { "eu-somewhere-2" };
+        cluster = cluster.info(&name, "availability_zone", zone);
+    }
+    let mut replies = cluster.replies();
+
     let dir = TempDir::new().unwrap();
-    let (plain, anonymised) = (dir.path().join("plain"), dir.path().join("anonymised"));
+    let plain = dir.path().join("plain");
+    let anonymised = dir.path().join("anonymised");
     capture::write(&plain, &replies).unwrap();
     Anonymiser::from_replies(&replies).anonymise(&mut replies);
     capture::write(&anonymised, &replies).unwrap();
+
     assert_absent(&anonymised, &["eu-somewhere".to_owned()], "zones");
     let report = json_from(&[&anonymised]);
     assert_eq!(summarize_findings(&report), summarize_findings(&json_from(&[&plain])));
@@ -366,12 +406,18 @@ fn anonymised_recorded_states_give_the_same_findings() {
     let named =
         ["announce_nat", "healthy_hosts", "ipv6", "split_brain_active", "noaddr_replaced", "quorum_lost"];
     let chosen = |state: &State| named.contains(&&*state.name) && state.server != "valkey-7.2.7";
-    for state in captures::states().into_iter().filter(chosen) {
+    let states = Vec::from_iter(captures::states().into_iter().filter(chosen));
+    assert!(!states.is_empty());
+
+    for state in states {
         let mut replies: Vec<_> = state.nodes().into_iter().map(|(_, replies)| replies).collect();
         let secrets = secrets(&replies);
+        assert!(!secrets.is_empty(), "{state}");
+
         Anonymiser::from_replies(&replies).anonymise(&mut replies);
         let dir = TempDir::new().unwrap();
         capture::write(dir.path(), &replies).unwrap();
+
         assert_absent(dir.path(), &secrets, &state.to_string());
         assert_eq!(
             summarize_findings(&json_from(&[dir.path()])),

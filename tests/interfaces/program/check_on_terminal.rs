@@ -42,10 +42,14 @@ fn terminal_gets_one_screen_unless_a_flag_asks_for_the_whole_report() {
 
     let (code, screen) = check_on_terminal(80, NO_COLOR, &from);
 
-    assert_eq!((code, whole.0), (P1, P1));
-    assert!(screen.contains("\nPRIMARY ") && !screen.contains("evidence:"), "{screen}");
+    assert_eq!(code, P1);
+    assert_eq!(whole.0, P1);
+    assert!(screen.contains("\nPRIMARY "), "{screen}");
+    assert!(!screen.contains("evidence:"), "{screen}");
     assert!(screen.lines().all(|line| line.chars().count() <= 80 || line.contains(" $ ")), "{screen}");
-    assert!(whole.1.contains("evidence:") && !whole.1.contains("\nPRIMARY "), "{}", whole.1);
+    assert!(whole.1.contains("evidence:"), "{}", whole.1);
+    assert!(!whole.1.contains("\nPRIMARY "), "{}", whole.1);
+
     for flags in ["--verbose", "--format text", "--format brief -v"] {
         assert_eq!(check_on_terminal(80, NO_COLOR, &format!("{from} {flags}")), whole, "{flags}");
     }
@@ -97,8 +101,10 @@ fn seed_that_does_not_reply_gets_one_message_with_the_typed_address() {
     for (code, report) in [&screen, &text, &json] {
         assert_eq!(*code, P1, "{report}");
         assert!(report.contains(&format!("no node replies at {seed}")), "{report}");
-        assert!(report.contains("redis-cli -h localhost") && report.contains("nothing listens"), "{report}");
-        assert!(!report.contains("seeds:") && !report.contains("hunter2"), "{report}");
+        assert!(report.contains("redis-cli -h localhost"), "{report}");
+        assert!(report.contains("nothing listens"), "{report}");
+        assert!(!report.contains("seeds:"), "{report}");
+        assert!(!report.contains("hunter2"), "{report}");
     }
     for (_, report) in [&screen, &text] {
         assert_eq!(report.trim_end().matches("\n\n").count(), 1, "{report}");
@@ -114,8 +120,10 @@ fn times_in_the_evidence_are_dates_and_stay_numbers_in_json() {
 
     let json: serde_json::Value = serde_json::from_str(&json).unwrap();
     let claimants = json["clusters"][0]["findings"][0]["evidence"]["claimants"].as_object().unwrap();
+    assert!(!claimants.is_empty());
     assert!(claimants.values().all(|node| node["last_save"].is_number()), "{claimants:?}");
-    assert!(text.contains("last_save: 2026-11-22 ") && text.contains(" UTC, uptime"), "{text}");
+    assert!(text.contains("last_save: 2026-11-22 "), "{text}");
+    assert!(text.contains(" UTC, uptime"), "{text}");
 }
 
 #[test]

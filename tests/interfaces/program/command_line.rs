@@ -40,6 +40,7 @@ fn exits_silently_when_the_reader_closes_the_pipe() {
     for (arguments, _) in printing_commands(capture.to_str().unwrap()) {
         let (reader, writer) = pipe().unwrap();
         drop(reader);
+
         // 141 is what a shell reports for a program ended by SIGPIPE.
         assert_eq!(run_into(writer, &arguments), (141, String::new()), "{arguments:?}");
     }
@@ -51,6 +52,7 @@ fn fails_with_a_message_when_the_disk_is_full() {
     for (arguments, wanted) in printing_commands(capture.to_str().unwrap()) {
         let full = File::options().write(true).open("/dev/full").unwrap();
         let (code, message) = run_into(full, &arguments);
+
         assert_eq!(code, wanted, "{arguments:?}: {message}");
         let text = "cannot write to standard output: No space left on device (os error 28)\n";
         assert_eq!(message, text, "{arguments:?}");
@@ -63,8 +65,10 @@ fn prints_all_output_when_the_reader_is_slow() {
     let mut command = Command::new(env!("CARGO_BIN_EXE_redis-cluster-exporter"));
     let mut child = command.env_clear().arg("metrics").stdout(writer).spawn().unwrap();
     drop(command);
+
     let mut text = String::new();
     reader.read_to_string(&mut text).unwrap();
+
     assert_eq!(child.wait().unwrap().code(), Some(0));
     assert_eq!(text, include_str!("../../../docs/reference/metrics.md"));
 }
@@ -81,10 +85,12 @@ fn run(arguments: &[&str]) -> (i32, String, String) {
 fn help_of_a_command_has_its_own_flags_and_names_the_general_help() {
     for command in [&["check", "--help"][..], &["plan", "restart", "-h"], &["help", "ok-to-stop"]] {
         let (_, help, _) = run(command);
-        assert!(help.contains("--format") && help.contains("redis-cluster-exporter --help"), "{help}");
+        assert!(help.contains("--format"), "{help}");
+        assert!(help.contains("redis-cluster-exporter --help"), "{help}");
         assert!(!help.contains("--shard.count"), "{help}");
     }
     assert!(run(&["--help"]).1.contains("--shard.count"));
+
     for line in
         ["--poll.interval=1 config check", "config --poll.interval=1 check", "config check --poll.interval=1"]
     {
@@ -104,8 +110,10 @@ fn wrong_arguments_are_reported_with_a_suggestion() {
         (&["check", "http://127.0.0.1:1"], "unknown scheme, known are redis, rediss"),
     ] {
         let (code, out, err) = run(arguments);
+
         // The exit codes 0 to 3 are results of `check`.
-        assert_eq!((code, out.as_str()), (4, ""), "{arguments:?}: {err}");
+        assert_eq!(code, 4, "{arguments:?}: {err}");
+        assert_eq!(out, "", "{arguments:?}: {err}");
         assert!(err.contains(message), "{arguments:?}: {err}");
     }
 }
@@ -115,13 +123,16 @@ fn unknown_flag_is_named_unless_it_may_be_a_password() {
     for flag in ["--cluster.pasword-file", "--configfile", "--redis.addr", "--quiet", "-config.file", "-p"] {
         for argument in [flag.to_owned(), format!("{flag}=hunter2")] {
             let (code, _, error) = run(&["check", &argument]);
-            assert!(code == 4 && error.contains(&format!("unexpected argument '{flag}'")), "{error}");
+            assert_eq!(code, 4, "{error}");
+            assert!(error.contains(&format!("unexpected argument '{flag}'")), "{error}");
             assert!(!error.contains("hunter2"), "{error}");
         }
     }
+
     for argument in ["--opensesame", "-popensesame", "--cluster.passwordopensesame", "--pass-opensesame=1"] {
         let (_, _, error) = run(&["check", argument]);
-        assert!(error.contains("this is argument 2") && !error.contains("sesame"), "{error}");
+        assert!(error.contains("this is argument 2"), "{error}");
+        assert!(!error.contains("sesame"), "{error}");
     }
 }
 
@@ -129,7 +140,9 @@ fn unknown_flag_is_named_unless_it_may_be_a_password() {
 async fn word_that_is_no_command_is_a_seed_only_if_a_host_has_this_name() {
     let dns = DnsServer::start().await;
     dns.point("info", "127.0.0.1");
-    let (port, resolv_conf) = (dns.port().to_string(), dns.path("resolv.conf"));
+    let port = dns.port().to_string();
+    let resolv_conf = dns.path("resolv.conf");
+
     for (arguments, message) in [
         (&["rules"][..], "alert rules are the files alerts/*.rules.yml"),
         (&["serve", "127.0.0.1:1", "status"], "did you mean the command `check`?"),
@@ -143,9 +156,11 @@ async fn word_that_is_no_command_is_a_seed_only_if_a_host_has_this_name() {
         command.env_clear().env("RCE_RESOLV_CONF", &resolv_conf).env("RCE_DNS_PORT", &port);
         let output = command.args(arguments).args(["--poll.interval", "1s"]).output().unwrap();
         let text = String::from_utf8(output.stderr).unwrap();
+
         assert_eq!(output.status.code() == Some(4), !message.is_empty(), "{arguments:?}: {text}");
         assert!(text.contains(message), "{arguments:?}: {text}");
     }
+
     assert!(dns.questions().iter().any(|name| name == "cache"));
 }
 
@@ -153,18 +168,25 @@ async fn word_that_is_no_command_is_a_seed_only_if_a_host_has_this_name() {
 fn used_port_is_reported_with_the_flag_that_changes_it() {
     let taken = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = taken.local_addr().unwrap().to_string();
+
     let (code, _, err) = run(&["--web.listen-address", &address, "127.0.0.1:1"]);
+
     assert_eq!(code, 1, "{err}");
-    assert!(err.contains(&address) && err.contains("--web.listen-address"), "{err}");
+    assert!(err.contains(&address), "{err}");
+    assert!(err.contains("--web.listen-address"), "{err}");
     assert_eq!(err.matches("Address already in use").count(), 1, "{err}");
 }
 
 #[test]
 fn check_of_an_unreachable_seed_prints_advice_and_no_log() {
     let seed = format!("127.0.0.1:{}", free_port());
+
     let (code, out, err) = run(&["check", "--poll.interval", "200ms", &seed]);
-    assert_eq!((code, err.as_str()), (2, ""), "{out}");
-    assert!(out.contains(&seed) && out.contains("Check host and port"), "{out}");
+
+    assert_eq!(code, 2, "{out}");
+    assert_eq!(err, "", "{out}");
+    assert!(out.contains(&seed), "{out}");
+    assert!(out.contains("Check host and port"), "{out}");
 }
 
 #[test]
@@ -176,9 +198,12 @@ fn password_in_the_address_of_the_exporter_is_not_printed() {
         assert!(client.read(&mut [0; 1024]).unwrap() > 0);
         client.write_all(b"HTTP/1.1 401 Unauthorized\r\n\r\n401: user and password are wanted\n").unwrap();
     });
+
     let url = format!("http://admin:s3cret@127.0.0.1:{port}");
     let (code, _, message) = run(&["ok-to-stop", "--exporter", &url, "10.0.0.1:6379"]);
     refuse.join().unwrap();
+
     assert_eq!(code, 3, "{message}");
-    assert!(message.contains("401") && !message.contains("s3cret"), "{message}");
+    assert!(message.contains("401"), "{message}");
+    assert!(!message.contains("s3cret"), "{message}");
 }

@@ -1,6 +1,9 @@
 //! Configurations and what `load` makes of them: a valid configuration or exact error messages.
 
-use std::collections::{BTreeMap, BTreeSet};
+mod credentials;
+mod examples;
+
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,7 +11,6 @@ use std::time::Duration;
 use redis_cluster_exporter::config::{Config, Secret, Sources, load};
 use redis_cluster_exporter::model::check_limits::Limits;
 use redis_cluster_exporter::model::finding::Severity;
-use redis_cluster_exporter::model::service::{SERVICES, Service};
 use secrecy::ExposeSecret;
 
 fn case(name: &str) -> PathBuf {
@@ -31,7 +33,7 @@ fn good(sources: &Sources) -> Config {
     load(sources).unwrap_or_else(|errors| panic!("{sources:?}\n{errors}"))
 }
 
-/// Printed commands name the file that a cluster is from.
+/// Removes the name of the file from each cluster, which keeps it for printed commands.
 pub(super) fn without_file_name(mut config: Config) -> Config {
     for cluster in &mut config.clusters {
         Arc::make_mut(&mut Arc::make_mut(cluster).service.operator).configuration = None;
@@ -56,9 +58,11 @@ fn refuses_bad_files_with_exact_messages() {
     for path in cases(".bad.") {
         let text = std::fs::read_to_string(&path).unwrap();
         let wanted: Vec<&str> = text.lines().filter_map(|line| line.strip_prefix("# wanted: ")).collect();
+
         let prefix = format!("{}:", path.display());
         let found = bad(&from_file(&path)).replace(&prefix, "");
         let found: Vec<&str> = found.lines().map(str::trim_start).collect();
+
         assert_eq!(found, wanted, "{}", path.display());
         assert!(!found.concat().contains("hunter2"), "a secret in a message: {found:?}");
     }
@@ -75,6 +79,7 @@ fn accepts_good_files() {
 fn reads_toml_like_yaml() {
     let yaml = good(&from_file(case("everything.good.yaml")));
     let toml = good(&from_file(case("everything.good.toml")));
+
     // Warnings name file and line.
     assert_eq!(yaml.warnings.len(), toml.warnings.len());
     let [yaml, toml] =
@@ -117,28 +122,15 @@ fn merges_defaults_under_each_cluster() {
 }
 
 #[test]
-fn reads_password_command_as_list_and_replaces_it_with_a_password() {
-    let folder = tempfile::tempdir().unwrap();
-    let file = folder.path().join("c.yaml");
-    let text = "defaults: { password_command: [/bin/token, --for, 'a, b'] }\n\
-                clusters: [{ name: a, seeds: [h] }, { name: b, seeds: [i], password: p }]\n";
-    std::fs::write(&file, text).unwrap();
-    let config = good(&from_file(file));
-    let command = config.clusters[0].credentials.password_command.clone().unwrap();
-    assert_eq!(
-        (&*command.program, &command.arguments[..]),
-        ("/bin/token", &["--for".into(), "a, b".into()][..])
-    );
-    assert!(!format!("{config:?}").contains("--for"), "arguments can hold secrets");
-    assert!(config.clusters[1].credentials.password_command.is_none());
-}
-
-#[test]
 fn ignores_default_if_key_has_no_value() {
     let config = good(&from_file(case("takes-back-defaults.good.yaml")));
+
+    assert!(!config.clusters.is_empty());
     for plain in &config.clusters {
         let credentials = &plain.credentials;
-        assert!(plain.tls.is_none() && credentials.username.is_none() && credentials.password.is_none());
+        assert!(plain.tls.is_none());
+        assert!(credentials.username.is_none());
+        assert!(credentials.password.is_none());
         assert_eq!(plain.limits, Limits::default());
     }
 }
@@ -147,14 +139,16 @@ fn ignores_default_if_key_has_no_value() {
 #[test]
 fn tls_without_keys_turns_tls_on_unless_it_takes_back_the_default() {
     let folder = tempfile::tempdir().unwrap();
+
     let tls_of = |name: &str, text: &str, environment: &[(&str, &str)]| {
         let file = folder.path().join(name);
         std::fs::write(&file, text).unwrap();
         let config = good(&Sources { environment: map(environment), ..from_file(file) });
         config.clusters[0].tls.as_ref().map(|tls| tls.server_name.clone().unwrap_or_default())
     };
+
     let clusters = "clusters: [{ name: a, seeds: [h] }]\n";
-    let (on, none) = (Some(String::new()), "");
+    let on = Some(String::new());
     for (text, wanted) in [
         (format!("defaults:\n  tls:\n    #ca_file: ca.pem\n{clusters}"), on.clone()),
         (format!("defaults: {{ tls: {{}} }}\n{clusters}"), on.clone()),
@@ -167,12 +161,14 @@ fn tls_without_keys_turns_tls_on_unless_it_takes_back_the_default() {
     ] {
         assert_eq!(tls_of("c.yaml", &text, &[]), wanted, "{text}");
     }
+
     for text in [
         "[defaults.tls]\n[[clusters]]\nname='a'\nseeds=['h']",
         "[[clusters]]\nname='a'\nseeds=['h']\n[clusters.tls]",
     ] {
         assert_eq!(tls_of("c.toml", text, &[]), on, "{text}");
     }
+
     let named = format!("defaults: {{ tls: {{ server_name: x }} }}\n{clusters}");
     for (text, name, wanted) in [
         (clusters, "DEFAULTS__TLS", on),
@@ -180,18 +176,20 @@ fn tls_without_keys_turns_tls_on_unless_it_takes_back_the_default() {
         (clusters, "DEFAULTS__TLS__CA_FILE", None),
     ] {
         let name = format!("REDIS_CLUSTER_EXPORTER_{name}");
-        assert_eq!(tls_of("c.yaml", text, &[(&name, none)]), wanted, "{name}");
+        assert_eq!(tls_of("c.yaml", text, &[(&name, "")]), wanted, "{name}");
     }
 }
 
-/// A flag for a key below it must not replace what is wrong in the file.
+/// A flag for one key of a section must not hide that the whole section is wrong in the file.
 #[test]
 fn reports_text_in_place_of_a_section_also_if_a_flag_sets_a_key_of_it() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("c.yaml");
     std::fs::write(&file, "poll: interval:7s\nlog: [info]\nclusters: [{ name: a, seeds: [h] }]\n").unwrap();
+
     let flags = map(&[("--poll.timeout", "1s"), ("--log.level", "warn")]);
     let errors = bad(&Sources { flags, ..from_file(&file) }).replace(&format!("{}:", file.display()), "");
+
     let wanted = [
         "1:1: poll: found text, wanted a map of keys: a space is missing after `interval:`",
         "2:1: log: found a list, wanted a map of keys",
@@ -201,7 +199,8 @@ fn reports_text_in_place_of_a_section_also_if_a_flag_sets_a_key_of_it() {
 
 #[test]
 fn adapts_poll_defaults_to_interval() {
-    let (ms, s) = (Duration::from_millis, Duration::from_secs);
+    let ms = Duration::from_millis;
+    let s = Duration::from_secs;
     for (interval, timeout, slow, sweep) in [
         ("100ms", ms(80), s(30), s(300)),
         ("1s", ms(800), s(30), s(300)),
@@ -212,20 +211,17 @@ fn adapts_poll_defaults_to_interval() {
         let flag = Sources { flags: map(&[("--poll.interval", interval)]), ..from_seeds(&["h:1"]) };
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("c.yaml");
-        std::fs::write(
-            &file,
-            format!("poll: {{ interval: {interval} }}\nclusters: [{{ name: a, seeds: [h] }}]"),
-        )
-        .unwrap();
+        let text = format!("poll: {{ interval: {interval} }}\nclusters: [{{ name: a, seeds: [h] }}]");
+        std::fs::write(&file, text).unwrap();
+
         for sources in [flag, from_file(&file)] {
             let poll = good(&sources).poll;
-            assert_eq!(
-                (poll.timeout, poll.slow_interval, poll.sweep_interval),
-                (timeout, slow, sweep),
-                "{interval}"
-            );
+            assert_eq!(poll.timeout, timeout, "{interval}");
+            assert_eq!(poll.slow_interval, slow, "{interval}");
+            assert_eq!(poll.sweep_interval, sweep, "{interval}");
         }
     }
+
     let given = map(&[("--poll.interval", "1s"), ("--poll.timeout", "2s")]);
     let refused = bad(&Sources { flags: given, ..from_seeds(&["h:1"]) });
     assert_eq!(refused, "--poll.timeout: 2s is not less than the interval of 1s");
@@ -235,10 +231,13 @@ fn adapts_poll_defaults_to_interval() {
 fn prefers_flags_over_environment_over_file_over_defaults() {
     let mut sources = from_seeds(&["h:1"]);
     assert_eq!(good(&sources).poll.interval, Duration::from_secs(5));
+
     sources = from_file(case("everything.good.yaml"));
     assert_eq!(good(&sources).poll.interval, Duration::from_secs(10));
+
     sources.environment = map(&[("REDIS_CLUSTER_EXPORTER_POLL__INTERVAL", "11s")]);
     assert_eq!(good(&sources).poll.interval, Duration::from_secs(11));
+
     sources.flags = map(&[("--poll.interval", "12s")]);
     assert_eq!(good(&sources).poll.interval, Duration::from_secs(12));
     // Other keys of the file still count.
@@ -249,16 +248,14 @@ fn prefers_flags_over_environment_over_file_over_defaults() {
 fn describes_one_cluster_without_file() {
     let mut sources = from_seeds(&["h:1", "redis://:a,b@i"]);
     sources.flags = map(&[("--web.listen-address", ":1,127.0.0.1:2"), ("--web.enable-lifecycle", "true")]);
+
     let config = good(&sources);
+
     assert_eq!(&*config.clusters[0].name, "default");
-    assert_eq!(
-        config.clusters[0].seeds.iter().map(ToString::to_string).collect::<Vec<_>>(),
-        ["h:1", "i:6379"]
-    );
-    assert_eq!(
-        config.web.listen.iter().map(ToString::to_string).collect::<Vec<_>>(),
-        ["[::]:1", "127.0.0.1:2"]
-    );
+    let seeds: Vec<_> = config.clusters[0].seeds.iter().map(ToString::to_string).collect();
+    assert_eq!(seeds, ["h:1", "i:6379"]);
+    let listen: Vec<_> = config.web.listen.iter().map(ToString::to_string).collect();
+    assert_eq!(listen, ["[::]:1", "127.0.0.1:2"]);
     assert!(config.web.enable_lifecycle);
 
     let environment = map(&[
@@ -271,9 +268,12 @@ fn describes_one_cluster_without_file() {
         ("REDIS_CLUSTER_EXPORTER_DEFAULTS__TLS__INSECURE_SKIP_VERIFY", "true"),
         ("REDIS_CLUSTER_EXPORTER_LOG__LEVEL", ""),
     ]);
+
     let config = good(&Sources { environment, ..Sources::default() });
+
     let orders = &config.clusters[0];
-    assert_eq!((&*orders.name, orders.seeds.len()), ("orders", 2));
+    assert_eq!(&*orders.name, "orders");
+    assert_eq!(orders.seeds.len(), 2);
     assert_eq!(orders.credentials.password.as_ref().unwrap().read().unwrap().expose_secret(), "0123");
     assert_eq!(orders.limits.clock_skew_seconds, 7.0);
     assert_eq!(orders.expect.nodes, Some(6));
@@ -284,8 +284,9 @@ fn describes_one_cluster_without_file() {
 fn replaces_clusters_of_file_by_seeds_on_command_line() {
     let sources = Sources { seeds: vec!["h:1".to_owned()], ..from_file(case("everything.good.yaml")) };
     let config = good(&sources);
+
     assert_eq!(config.clusters.len(), 1);
-    // The defaults of the file count for this one too.
+    // The defaults of the file also apply to the cluster from the command line.
     assert_eq!(config.clusters[0].limits.fragmentation_ratio, 1.7);
 }
 
@@ -316,11 +317,13 @@ fn names_flag_or_variable_in_errors() {
 fn refuses_missing_clusters_and_cluster_without_seed() {
     let none = "configuration: clusters: none: name a node of a cluster on the command line, as in 10.0.0.1:6379, or a file that lists clusters with --config.file";
     assert_eq!(bad(&Sources::default()), none);
+
     let sources =
         Sources { flags: map(&[("--cluster.name", "a")]), ..from_file(case("everything.good.yaml")) };
     let half =
         "--cluster.name: given without a seed: it belongs to the cluster whose seeds are on the command line";
     assert_eq!(bad(&sources), half);
+
     assert!(bad(&from_file("/nonexistent.yaml")).starts_with("/nonexistent.yaml: cannot be read: "));
 }
 
@@ -337,6 +340,7 @@ fn divides_clusters_among_exporters() {
     let file = folder.path().join("c.yaml");
     let list: String = (0..40).map(|n| format!("  - {{ name: c{n}, seeds: [h] }}\n")).collect();
     std::fs::write(&file, format!("shard: {{ count: 4 }}\nclusters:\n{list}")).unwrap();
+
     let mut watched = Vec::new();
     for index in ["0", "1", "redis-cluster-exporter-2", "3"] {
         let environment = map(&[("REDIS_CLUSTER_EXPORTER_SHARD__INDEX", index)]);
@@ -344,6 +348,7 @@ fn divides_clusters_among_exporters() {
         assert!((1..20).contains(&share.len()), "{index} has {} of 40", share.len());
         watched.extend(share.iter().map(|cluster| cluster.name.to_string()));
     }
+
     watched.sort();
     let mut all: Vec<_> = (0..40).map(|n| format!("c{n}")).collect();
     all.sort();
@@ -356,9 +361,11 @@ fn validates_clusters_of_other_exporters() {
         let flags = map(&[("--shard.index", index), ("--shard.count", "2")]);
         load(&Sources { flags, ..from_seeds(&[seed]) })
     };
+
     let sizes: usize = ["0", "1"].iter().map(|index| share(index, "h:1").unwrap().clusters.len()).sum();
     assert_eq!(sizes, 1);
-    assert!(share("0", "h:x").is_err() && share("1", "h:x").is_err());
+    assert!(share("0", "h:x").is_err());
+    assert!(share("1", "h:x").is_err());
 }
 
 /// Kubernetes adds these variables to every pod in the namespace of a service with the exporter's name.
@@ -376,161 +383,15 @@ fn ignores_variables_of_kubernetes_services() {
 }
 
 #[test]
-fn never_prints_secrets() {
-    let folder = tempfile::tempdir().unwrap();
-    let file = folder.path().join("c.yaml");
-    let text = "defaults: { username: hunter2, password: hunter2 }\nclusters: [{ name: a, seeds: [h] }, { name: b, seeds: ['redis://hunter2:hunter2@h'] }]\n";
-    std::fs::write(&file, text).unwrap();
-    let sources = Sources {
-        flags: map(&[("--cluster.username", "hunter2")]),
-        environment: map(&[("REDIS_CLUSTER_EXPORTER_CLUSTER__PASSWORD", "hunter2")]),
-        ..from_seeds(&["redis://hunter2:hunter2@h"])
-    };
-    for sources in [from_file(file), sources] {
-        let printed = format!("{:?} {:?}", good(&sources), sources);
-        assert!(!printed.contains("hunter2"), "{printed}");
-    }
-}
-
-#[test]
-fn reads_password_file_at_every_use() {
-    let folder = tempfile::tempdir().unwrap();
-    let file = folder.path().join("c.yaml");
-    std::fs::write(&file, "clusters: [{ name: a, seeds: [h], password_file: pw, username_file: user }]")
-        .unwrap();
-    let password = |sources: &Sources| good(sources).clusters[0].credentials.password.clone().unwrap();
-
-    let secret = password(&from_file(&file));
-    assert!(secret.read().is_err());
-    // Editors for Windows write a byte order mark and another end of line.
-    for (text, word) in [("first\n", "first"), ("\u{feff}second\r\n", "second")] {
-        std::fs::write(folder.path().join("pw"), text).unwrap();
-        assert_eq!(secret.read().unwrap().expose_secret(), word);
-    }
-
-    let systemd = tempfile::tempdir().unwrap();
-    std::fs::write(systemd.path().join("pw"), "from systemd").unwrap();
-    let environment = map(&[("CREDENTIALS_DIRECTORY", systemd.path().to_str().unwrap())]);
-    let secret = password(&Sources { environment, ..from_file(&file) });
-    assert_eq!(secret.read().unwrap().expose_secret(), "from systemd");
-}
-
-#[test]
-fn tls_file_is_a_credential_unless_it_is_next_to_the_configuration() {
-    let [folder, systemd] = [(); 2].map(|()| tempfile::tempdir().unwrap());
-    let file = folder.path().join("c.yaml");
-    std::fs::write(
-        &file,
-        "clusters: [{ name: a, seeds: [h], tls: { cert_file: cert, key_file: secret_key } }]",
-    )
-    .unwrap();
-    for path in [folder.path().join("cert"), systemd.path().join("cert"), systemd.path().join("secret_key")] {
-        std::fs::write(path, "").unwrap();
-    }
-    let environment = map(&[("CREDENTIALS_DIRECTORY", systemd.path().to_str().unwrap())]);
-    let tls = good(&Sources { environment, ..from_file(&file) }).clusters[0].tls.clone().unwrap();
-    assert_eq!(tls.cert_file.unwrap(), folder.path().join("cert"));
-    assert_eq!(tls.key_file.unwrap(), systemd.path().join("secret_key"));
-}
-
-#[test]
 fn reads_file_again_on_reload() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("c.yaml");
     let sources = from_file(&file);
     for seconds in [7, 9] {
-        std::fs::write(
-            &file,
-            format!("poll: {{ interval: {seconds}s }}\nclusters: [{{ name: a, seeds: [h] }}]"),
-        )
-        .unwrap();
+        let text = format!("poll: {{ interval: {seconds}s }}\nclusters: [{{ name: a, seeds: [h] }}]");
+        std::fs::write(&file, text).unwrap();
+
         assert_eq!(good(&sources).poll.interval, Duration::from_secs(seconds));
-    }
-}
-
-fn example() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("config.example.yaml")
-}
-
-#[test]
-fn example_contains_the_defaults() {
-    let example = without_file_name(good(&from_file(example())));
-    let defaults = good(&from_seeds(&["127.0.0.1:6379"]));
-    assert_eq!(format!("{example:#?}"), format!("{defaults:#?}"));
-}
-
-/// The keys of a section, from the error about an unknown one.
-fn keys_of(section: &str) -> BTreeSet<String> {
-    let folder = tempfile::tempdir().unwrap();
-    let file = folder.path().join("c.yaml");
-    let depth = section.split('.').filter(|part| !part.is_empty()).count();
-    let mut text: String =
-        section.split('.').filter(|part| !part.is_empty()).map(|part| format!("{{ {part}: ")).collect();
-    text += "{ no_such_key_at_all: 1 }";
-    text += &"}".repeat(depth);
-    std::fs::write(&file, text).unwrap();
-    let message = bad(&from_file(file));
-    let (_, known) = message.split_once("known are ").unwrap_or_else(|| panic!("{section}: {message}"));
-    known.lines().next().unwrap().split(", ").map(str::to_owned).collect()
-}
-
-#[test]
-fn example_contains_every_key() {
-    // A key after a # without a space has no default.
-    let text = std::fs::read_to_string(example()).unwrap();
-    let bare = |line: &str| match line.split_once('#') {
-        Some((indent, rest)) if indent.trim().is_empty() && !rest.starts_with(' ') => {
-            format!("{indent}{rest}\n")
-        }
-        _ => format!("{line}\n"),
-    };
-    let text: String = text.lines().map(bare).collect();
-    let tree: serde_json::Value = serde_saphyr::from_str(&text).unwrap();
-    let sections = [
-        "",
-        "poll",
-        "defaults",
-        "defaults.tls",
-        "defaults.expect",
-        "defaults.limits",
-        "defaults.checks.config_risky",
-        "shard",
-        "storage",
-        "web",
-        "log",
-    ];
-    for section in sections {
-        let pointer: String =
-            section.split('.').filter(|part| !part.is_empty()).map(|part| format!("/{part}")).collect();
-        let shown =
-            tree.pointer(&pointer).and_then(|value| value.as_object()).unwrap_or_else(|| panic!("{section}"));
-        let shown: BTreeSet<String> = shown.keys().cloned().collect();
-        let mut wanted = keys_of(section);
-        if section == "defaults" {
-            wanted.retain(|key| key != "name" && key != "seeds");
-        }
-        assert_eq!(shown, wanted, "section {section:?} of the example, against the code");
-    }
-}
-
-#[test]
-fn documented_examples_for_managed_services_are_valid_and_recognised() {
-    let page = include_str!("../../../docs/managed-services.md");
-    let mut shown = BTreeSet::new();
-    for block in page.split("```yaml\n").skip(1) {
-        let dir = tempfile::tempdir().unwrap();
-        let path = dir.path().join("config.yaml");
-        std::fs::write(&path, block.split("```").next().unwrap()).unwrap();
-        for cluster in &good(&from_file(path)).clusters {
-            let service = &cluster.service;
-            let recognised = service.seed_hosts.iter().find_map(|host| Service::find_by_host(host));
-            shown.extend(service.service.or(recognised).map(|service| service.name));
-        }
-    }
-    for service in SERVICES {
-        let (name, row) = (service.name, format!("| `{}` |", service.name));
-        assert!(name == "self_hosted" || page.contains(&row), "{name} is not in the table");
-        assert!(["self_hosted", "dragonfly"].contains(&name) || shown.contains(name), "{name}: {shown:?}");
     }
 }
 
@@ -543,17 +404,22 @@ fn service_and_its_facts_are_set_for_all_clusters_or_for_one() {
         "defaults: {service: memorystore, service_facts: {has_gossip: false, node_timeout_seconds: 5s}}\n\
          clusters:\n- {name: a, seeds: [h]}\n- {name: b, seeds: [h], service: auto, service_facts: {has_gossip: true}}\n",
     );
+
     let config = good(&from_file(&path));
-    let [a, b] = [0, 1].map(|at| &config.clusters[at].service);
-    assert_eq!(
-        [a, b].map(|cluster| cluster.service.map(|service| service.name)),
-        [Some("memorystore"), None]
-    );
-    assert_eq!([a, b].map(|cluster| cluster.facts.has_gossip), [Some(false), Some(true)]);
-    assert_eq!([a, b].map(|cluster| cluster.facts.node_timeout_seconds), [Some(5.0); 2]);
+    let a = &config.clusters[0].service;
+    assert_eq!(a.service.map(|service| service.name), Some("memorystore"));
+    assert_eq!(a.facts.has_gossip, Some(false));
+    assert_eq!(a.facts.node_timeout_seconds, Some(5.0));
+
+    let b = &config.clusters[1].service;
+    assert_eq!(b.service.map(|service| service.name), None);
+    assert_eq!(b.facts.has_gossip, Some(true));
+    assert_eq!(b.facts.node_timeout_seconds, Some(5.0));
+
     write("clusters: [{name: a, seeds: [h], service: elasticash, service_facts: {maxmemory_ratio: 75}}]");
     let errors = bad(&from_file(&path));
     assert!(errors.contains("\"elasticash\" is no service: wanted auto, self_hosted, "), "{errors}");
+
     write("clusters: [{name: a, seeds: [h], service_facts: {maxmemory_ratio: 75}}]");
     assert!(bad(&from_file(&path)).contains("75: wanted more than 0 and at most 1"));
 }

@@ -25,11 +25,21 @@ fn load_file(file: &Path) -> Config {
     without_file_name(load(&sources).unwrap_or_else(|errors| panic!("{errors}")))
 }
 
+/// The rules of all groups in a rule file, which must have at least one.
+fn list_rules(file: &Value) -> Vec<&Value> {
+    let groups = file["groups"].as_array().unwrap();
+    let rules = Vec::from_iter(groups.iter().flat_map(|group| group["rules"].as_array().unwrap()));
+    assert!(!rules.is_empty());
+    rules
+}
+
 #[test]
 fn writes_all_rules_and_dashboards_with_the_given_labels() {
     let dir = tempdir().unwrap();
     let flags = ". --job 1 --label service=a\"b --node-label pod --web.listen-address :7";
+
     assert_eq!(export(dir.path(), flags).0, 0);
+
     let read = |name: &str| fs::read_to_string(dir.path().join(name)).expect(name);
     for (source, ending) in [("alerts", ".rules.yml"), ("dashboards", ".json")] {
         for file in files(source).iter().filter(|file| file.ends_with(ending)) {
@@ -37,22 +47,22 @@ fn writes_all_rules_and_dashboards_with_the_given_labels() {
         }
     }
     assert!(read("prometheus.yml").contains("[\"localhost:7\"]"));
+    assert!(read("config.yaml").contains("    # Name of the cluster"));
+
     let acl = read("acl.txt");
     let lines = acl.lines().filter(|line| line.starts_with("ACL SETUSER monitor "));
     let (with, without): (Vec<_>, Vec<_>) = lines.partition(|line| line.contains("+config|get"));
-    assert!(
-        !with.is_empty() && with.len() == without.len() && acl.contains("passwords (requirepass"),
-        "{acl}"
-    );
-    assert!(read("config.yaml").contains("    # Name of the cluster"));
+    assert!(!with.is_empty(), "{acl}");
+    assert_eq!(with.len(), without.len(), "{acl}");
+    assert!(acl.contains("passwords (requirepass"), "{acl}");
+
     let migration = "migration/redis-exporter.rules.yml";
     let rules: Value = serde_saphyr::from_str(&read(migration)).unwrap();
-    for rule in
-        rules["groups"].as_array().unwrap().iter().flat_map(|group| group["rules"].as_array().unwrap())
-    {
+    for rule in list_rules(&rules) {
         assert_eq!(rule["labels"], json!({"job": "1", "service": "a\"b"}));
         assert!(rule["expr"].as_str().unwrap().contains("\"pod\""), "{rule}");
     }
+
     if available("promtool") {
         let check = |kind, name| run("promtool", &["check", kind, dir.path().join(name).to_str().unwrap()]);
         assert!(check("config", "prometheus.yml").contains("health.rules.yml"));
@@ -69,10 +79,14 @@ fn configuration_means_the_same_in_another_directory() {
         clusters:\n- {name: a, seeds: ['rediss://[::1]'], address_map: {'10.0.0.1:1': '127.0.0.1:1'}}\n\
         - {name: b, seeds: '127.0.0.1:2, 127.0.0.1:3', tls: null, checks: {big_keys: {enabled: false}}}\n";
     fs::write(&file, own).unwrap();
+
     let (code, output) = export(dir.path(), "out --config.file own.yaml");
+
     assert_eq!(code, 0, "{output}");
-    let (own, exported) = (load_file(&file), load_file(&dir.path().join("out/config.yaml")));
-    assert_eq!((own.clusters, own.poll), (exported.clusters, exported.poll));
+    let own = load_file(&file);
+    let exported = load_file(&dir.path().join("out/config.yaml"));
+    assert_eq!(own.clusters, exported.clusters);
+    assert_eq!(own.poll, exported.poll);
     let rules = fs::read_to_string(dir.path().join("out/migration/redis-exporter.rules.yml")).unwrap();
     assert!(rules.contains("interval: 20s\n"));
 }
@@ -83,10 +97,13 @@ fn passwords_are_left_out_and_asked_for() {
     let own = "defaults: {password: hunter2}\nclusters:\n- {name: a, seeds: ['rediss://u:hunter2@127.0.0.1:1']}\n\
         - {name: b, seeds: ['127.0.0.1:2']}\n- {name: c, seeds: ['127.0.0.1:3'], password_command: [echo, hunter2]}\n";
     fs::write(dir.path().join("own.yaml"), own).unwrap();
+
     let (_, output) = export(dir.path(), ". --config.file own.yaml");
+
     assert_eq!(output.matches("To do: ").count(), 3, "{output}");
     let file = dir.path().join("config.yaml");
     assert!(!(fs::read_to_string(&file).unwrap() + &output).contains("hunter2"));
+
     let cluster = &load_file(&file).clusters[0];
     assert_eq!(cluster.credentials.username, Some(Secret::Value("u".into())));
     assert_eq!(cluster.credentials.password, Some(Secret::File(dir.path().join("a.password"))));
@@ -97,6 +114,7 @@ fn passwords_are_left_out_and_asked_for() {
 fn writes_nothing_if_an_argument_is_wrong() {
     let dir = tempdir().unwrap();
     fs::write(dir.path().join("alertmanager.yml"), "mine").unwrap();
+
     for (arguments, wanted, message) in [
         ("out --receiver slak", 4, "wanted one of slack, pagerduty"),
         ("out --receiver P4=slack", 4, "as in P1=pagerduty"),
@@ -110,13 +128,17 @@ fn writes_nothing_if_an_argument_is_wrong() {
         ("out --node-label a.b", 4, "wanted the name of a label"),
     ] {
         let (code, output) = export(dir.path(), arguments);
-        assert!(
-            code == wanted && output.contains(message) && !output.contains("hunter2"),
-            "{code}: {output}"
-        );
+
+        assert_eq!(code, wanted, "{code}: {output}");
+        assert!(output.contains(message), "{code}: {output}");
+        assert!(!output.contains("hunter2"), "{code}: {output}");
     }
+
     assert_eq!(fs::read_dir(dir.path()).unwrap().count(), 1);
-    assert_eq!([export(dir.path(), "out").0, export(dir.path(), "out").0], [0, 0]);
+
+    // A directory can be written a second time.
+    assert_eq!(export(dir.path(), "out").0, 0);
+    assert_eq!(export(dir.path(), "out").0, 0);
 }
 
 #[test]
@@ -124,8 +146,10 @@ fn every_alert_links_to_grafana_also_after_the_next_export() {
     let dir = tempdir().unwrap();
     for wrong in ["grafana:3000", "http://a:b@g", "http://g/?orgId=1", "http://g/{{.}}", "http://g/d/abc"] {
         let (code, error) = export(dir.path(), &format!(". --grafana-url {wrong}"));
-        assert!(code == 4 && error.contains("wanted the address of Grafana"), "{error}");
+        assert_eq!(code, 4, "{error}");
+        assert!(error.contains("wanted the address of Grafana"), "{error}");
     }
+
     let read = |name: &str| fs::read_to_string(dir.path().join(name)).unwrap();
     for (flags, has_link) in
         [(". --receiver pagerduty", false), (". --grafana-url https://g/sub/", true), (".", true)]
@@ -134,18 +158,19 @@ fn every_alert_links_to_grafana_also_after_the_next_export() {
         assert_eq!(read("alertmanager.yml").contains("dashboard_url"), has_link);
         for file in ["rules/health.rules.yml", "rules/exporter.rules.yml"] {
             let rules: Value = serde_saphyr::from_str(&read(file)).unwrap();
-            for rule in
-                rules["groups"].as_array().unwrap().iter().flat_map(|it| it["rules"].as_array().unwrap())
-            {
+            for rule in list_rules(&rules) {
                 assert_eq!(rule["annotations"]["dashboard_url"].is_string(), has_link, "{rule}");
             }
         }
     }
+
+    // promtool expands the link of a real rule, for an alert with a cluster and for an alert without one.
     let mut rules: Value = serde_saphyr::from_str(&read("rules/health.rules.yml")).unwrap();
     let link = rules["groups"][0]["rules"][0]["annotations"]["dashboard_url"].take();
     let rule = json!({ "alert": "A", "expr": "a", "annotations": { "link": link } });
-    fs::write(dir.path().join("a.json"), json!({ "groups": [{ "name": "a", "rules": [rule] }] }).to_string())
-        .unwrap();
+    let rule_file = json!({ "groups": [{ "name": "a", "rules": [rule] }] });
+    fs::write(dir.path().join("a.json"), rule_file.to_string()).unwrap();
+
     let uid =
         |name: &str| serde_json::from_str::<Value>(&read(name)).unwrap()["uid"].as_str().unwrap().to_owned();
     let of_cluster =
@@ -160,6 +185,7 @@ fn every_alert_links_to_grafana_also_after_the_next_export() {
     }] });
     let file = dir.path().join("test.json");
     fs::write(&file, test.to_string()).unwrap();
+
     if available("promtool") {
         run("promtool", &["test", "rules", file.to_str().unwrap()]);
     }

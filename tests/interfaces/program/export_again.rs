@@ -19,7 +19,7 @@ fn read_all(directory: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
         if path.is_dir() {
             files.extend(read_all(&path));
         } else {
-            files.extend([(path.clone(), fs::read(path).unwrap())]);
+            files.insert(path.clone(), fs::read(path).unwrap());
         }
     }
     files
@@ -42,25 +42,25 @@ fn renews_the_files_of_a_release_and_keeps_edited_ones() {
     for name in ["alertmanager.yml", "config.yaml"] {
         fs::write(dir.join(name), "mine").unwrap();
     }
+
     let (code, output) = export(dir, ".");
-    assert!(code == 0 && output.contains(&format!("Renewed: {RULES}\n")), "{output}");
+
+    assert_eq!(code, 0, "{output}");
+    assert!(output.contains(&format!("Renewed: {RULES}\n")), "{output}");
     assert_eq!(read(dir, RULES), include_str!("../../../alerts/health.rules.yml"));
     assert_eq!([read(dir, "alertmanager.yml"), read(dir, "config.yaml")], ["mine"; 2]);
-    assert!(
-        output.contains("compare it with alertmanager.yml.new") && !output.contains("config.yaml.new"),
-        "{output}"
-    );
+    assert!(output.contains("compare it with alertmanager.yml.new"), "{output}");
+    assert!(!output.contains("config.yaml.new"), "{output}");
     assert!(read(dir, "alertmanager.yml.new").contains("inhibit_rules"));
 
     // There is nothing new to take over, until the receivers change.
     fs::remove_file(dir.join("alertmanager.yml.new")).unwrap();
     assert!(export(dir, ".").1.contains("Kept with your changes: alertmanager.yml\n"));
     assert!(!dir.join("alertmanager.yml.new").exists());
+
     export(dir, ". --receiver slack");
-    assert!(
-        read(dir, "alertmanager.yml") == "mine"
-            && read(dir, "alertmanager.yml.new").contains("slack_configs")
-    );
+    assert_eq!(read(dir, "alertmanager.yml"), "mine");
+    assert!(read(dir, "alertmanager.yml.new").contains("slack_configs"));
 }
 
 #[test]
@@ -68,27 +68,29 @@ fn needs_no_flags_again_and_loses_no_cluster() {
     let dir = tempdir().unwrap();
     let flags = "--receiver P1=pagerduty,slack --job j --web.listen-address :7 --config.file own.yaml";
     fs::write(dir.path().join("own.yaml"), "poll: { slow_interval: 20s }").unwrap();
+
     let (code, output) = export(dir.path(), &format!(". 127.0.0.1:1 {flags}"));
-    assert!(code == 0 && output.matches("To do: write ").count() == 2, "{output}");
+    assert_eq!(code, 0, "{output}");
+    assert_eq!(output.matches("To do: write ").count(), 2, "{output}");
+
     let first = read_all(dir.path());
     assert_eq!(export(dir.path(), ".").0, 0);
     assert!(read_all(dir.path()) == first);
+
     let config: serde_json::Value = serde_saphyr::from_str(&read(dir.path(), "alertmanager.yml")).unwrap();
     for (index, key) in [(1, "pagerduty_configs"), (2, "slack_configs"), (3, "slack_configs")] {
         let receiver = config["receivers"][index].as_object().unwrap();
-        assert!(receiver.len() == 2 && receiver.contains_key(key), "{receiver:?}");
+        assert_eq!(receiver.len(), 2, "{receiver:?}");
+        assert!(receiver.contains_key(key), "{receiver:?}");
     }
     assert_eq!(config["route"]["routes"][0]["receiver"], "planned-work");
     assert_eq!(config["receivers"][4], serde_json::json!({ "name": "planned-work" }));
 
     let output = export(dir.path(), ". 127.0.0.1:2 --receiver P1=teams").1;
-    assert!(
-        output.contains("Renewed: alertmanager.yml\n") && output.contains("P2 alerts go to nobody"),
-        "{output}"
-    );
-    assert!(
-        read(dir.path(), "config.yaml").contains(":1") && read(dir.path(), "config.yaml.new").contains(":2")
-    );
+    assert!(output.contains("Renewed: alertmanager.yml\n"), "{output}");
+    assert!(output.contains("P2 alerts go to nobody"), "{output}");
+    assert!(read(dir.path(), "config.yaml").contains(":1"));
+    assert!(read(dir.path(), "config.yaml.new").contains(":2"));
 }
 
 /// A directory as 0.3.0 wrote it: with options, and without a record of them.
@@ -96,10 +98,10 @@ fn export_without_record(listen_address: &str) -> TempDir {
     let dir = tempdir().unwrap();
     fs::write(dir.path().join("own.yaml"), "poll: { slow_interval: 20s }").unwrap();
     let flags = "--job j --label env=pr\"od --node-label pod --node-label host --config.file own.yaml";
-    assert_eq!(
-        export(dir.path(), &format!(". 127.0.0.1:1 {flags} --web.listen-address {listen_address}")).0,
-        0
-    );
+    let (code, _) =
+        export(dir.path(), &format!(". 127.0.0.1:1 {flags} --web.listen-address {listen_address}"));
+    assert_eq!(code, 0);
+
     fs::remove_file(dir.path().join(".export.json")).unwrap();
     dir
 }
@@ -115,21 +117,30 @@ fn options_are_read_from_the_files_if_no_record_has_them() {
         for (name, text) in [PROMETHEUS, MIGRATION].iter().zip(&first) {
             fs::write(dir.join(name), format!("# Edited.\n{text}")).unwrap();
         }
-        record.iter().for_each(|record| fs::write(dir.join(".export.json"), record).unwrap());
+        if let Some(record) = record {
+            fs::write(dir.join(".export.json"), record).unwrap();
+        }
+
         let (code, output) = export(dir, ".");
+
         assert_eq!(code, 0, "{output}");
-        assert!([PROMETHEUS, MIGRATION].map(|name| read(dir, &format!("{name}.new"))) == first, "{address}");
+        let renewed = [PROMETHEUS, MIGRATION].map(|name| read(dir, &format!("{name}.new")));
+        assert!(renewed == first, "{address}");
     }
 }
 
 #[test]
 fn unedited_files_without_a_record_need_no_merge_and_flags_still_win() {
     let dir = export_without_record(":19200");
-    assert!(!export(dir.path(), ".").1.contains(".new"));
+    let (code, output) = export(dir.path(), ".");
+    assert_eq!(code, 0, "{output}");
+    assert!(!output.contains(".new"));
+
     let dir = export_without_record(":19200");
     export(dir.path(), ". 127.0.0.1:2 --label env=test");
     let migration = read(dir.path(), &format!("{MIGRATION}.new"));
-    assert!(migration.contains(r#"{"env":"test"}"#) && migration.contains("interval: 20s"));
+    assert!(migration.contains(r#"{"env":"test"}"#));
+    assert!(migration.contains("interval: 20s"));
     assert!(read(dir.path(), "config.yaml.new").contains(":19200"));
 }
 
@@ -139,7 +150,9 @@ fn deleted_files_get_the_options_of_the_configuration() {
     for name in [PROMETHEUS, MIGRATION] {
         fs::remove_file(dir.path().join(name)).unwrap();
     }
+
     export(dir.path(), ".");
+
     assert!(read(dir.path(), PROMETHEUS).contains("localhost:19200"));
     assert!(read(dir.path(), MIGRATION).contains("interval: 20s"));
 }
@@ -151,16 +164,22 @@ fn stored_record_is_read_and_a_newer_one_refused() {
     copy("tests/released/export-1.json", dir, ".export.json");
     // The record has the hash of this text.
     fs::write(dir.join("acl.txt"), "earlier\n").unwrap();
+
     assert!(export(dir, ".").1.contains("Renewed: acl.txt\n"));
     let alertmanager = read(dir, "alertmanager.yml");
-    assert!(alertmanager.contains("pagerduty_configs") && alertmanager.contains("auth_username: \"alerts\""));
+    assert!(alertmanager.contains("pagerduty_configs"));
+    assert!(alertmanager.contains("auth_username: \"alerts\""));
     assert!(read(dir, "prometheus.yml").contains("localhost:7"));
     let migration = read(dir, "migration/redis-exporter.rules.yml");
-    assert!(["interval: 20s", "\"job\":\"redis\"", "\"pod\""].iter().all(|part| migration.contains(part)));
+    for part in ["interval: 20s", "\"job\":\"redis\"", "\"pod\""] {
+        assert!(migration.contains(part), "{part}");
+    }
+
     for (record, message) in [(r#"{"version": 2}"#, "from a newer version"), ("{", "is damaged")] {
         fs::write(dir.join(".export.json"), record).unwrap();
         let (code, output) = export(dir, ".");
-        assert!(code == 1 && output.contains(message), "{output}");
+        assert_eq!(code, 1, "{output}");
+        assert!(output.contains(message), "{output}");
     }
 }
 
@@ -169,11 +188,14 @@ fn failed_write_leaves_every_file_as_it_was() {
     let dir = tempdir().unwrap();
     copy("tests/released/0.3.0/health.rules.yml", dir.path(), RULES);
     let before = read_all(dir.path());
+
     // The largest files do not fit, as on a full disk.
     let script = r#"trap '' XFSZ; ulimit -f 100; exec "$0" export ."#;
     let program = env!("CARGO_BIN_EXE_redis-cluster-exporter");
     let output = Command::new("sh").current_dir(dir.path()).args(["-c", script, program]).output().unwrap();
+
     let error = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.code() == Some(1) && error.contains("nothing written: cannot write"), "{error}");
+    assert_eq!(output.status.code(), Some(1), "{error}");
+    assert!(error.contains("nothing written: cannot write"), "{error}");
     assert!(read_all(dir.path()) == before);
 }

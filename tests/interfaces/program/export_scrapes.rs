@@ -18,10 +18,10 @@ fn read_yaml(directory: &Path, name: &str) -> Value {
 fn list_jobs(directory: &Path, name: &str) -> Value {
     let config = read_yaml(directory, name);
     let jobs = config["scrape_configs"].as_array().unwrap().iter();
-    jobs.map(|job| {
+    let summarize = |job: &Value| {
         json!([job["params"]["series"][0], job["scrape_interval"], job["static_configs"][0]["targets"][0]])
-    })
-    .collect()
+    };
+    jobs.map(summarize).collect()
 }
 
 #[test]
@@ -36,22 +36,23 @@ fn each_choice_writes_its_jobs_and_is_remembered() {
         ("--scrape all", json!([[null, "5s", target]]), "15s"),
     ] {
         let (code, output) = export(dir, &format!(". {flag}"));
-        assert!(code == 0 && !output.contains(".new"), "{output}");
+
+        assert_eq!(code, 0, "{output}");
+        assert!(!output.contains(".new"), "{output}");
         assert_eq!(list_jobs(dir, "prometheus.yml"), jobs, "{flag}");
         let migration = read_yaml(dir, "migration/redis-exporter.rules.yml");
         assert_eq!(migration["groups"][0]["interval"], recorded_every, "{flag}");
         if available("promtool") {
-            run(
-                "promtool",
-                &["check", "config", "--syntax-only", dir.join("prometheus.yml").to_str().unwrap()],
-            );
+            let file = dir.join("prometheus.yml");
+            run("promtool", &["check", "config", "--syntax-only", file.to_str().unwrap()]);
         }
 
         // Either the record or the file is enough.
         for name in ["prometheus.yml", ".export.json"] {
             fs::remove_file(dir.join(name)).unwrap();
             let (code, output) = export(dir, ".");
-            assert!(code == 0 && !output.contains(".new"), "{flag} without {name}: {output}");
+            assert_eq!(code, 0, "{flag} without {name}: {output}");
+            assert!(!output.contains(".new"), "{flag} without {name}: {output}");
             assert_eq!(list_jobs(dir, "prometheus.yml"), jobs, "{flag} without {name}");
         }
     }
@@ -61,7 +62,9 @@ fn each_choice_writes_its_jobs_and_is_remembered() {
 fn refuses_an_unknown_choice_and_warns_of_names_that_cannot_be_recorded() {
     let dir = tempdir().unwrap();
     let (code, output) = export(dir.path(), ". --scrape other");
-    assert!(code == 4 && output.contains("all, split, rules"), "{output}");
+    assert_eq!(code, 4, "{output}");
+    assert!(output.contains("all, split, rules"), "{output}");
+
     let warning = "needs series that --scrape rules leaves out";
     assert!(!export(dir.path(), ". --scrape rules").1.contains(warning));
     assert!(export(dir.path(), ". --job redis").1.contains(warning));
@@ -73,8 +76,10 @@ fn documented_jobs_are_those_of_export() {
         fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/reference/scaling.md")).unwrap();
     let example = document.split("```").find(|block| block.contains("series: [other]")).unwrap();
     let example: Value = serde_saphyr::from_str(example.strip_prefix("yaml").unwrap()).unwrap();
+
     let dir = tempdir().unwrap();
     export(dir.path(), ". --scrape split");
+
     assert_eq!(example["scrape_configs"], read_yaml(dir.path(), "prometheus.yml")["scrape_configs"]);
 }
 
@@ -83,13 +88,21 @@ fn address_for_links_reaches_every_job_and_is_remembered() {
     let dir = tempdir().unwrap();
     for flags in [". --exporter-url https://redis.example.com/", ". --scrape split"] {
         let (code, output) = export(dir.path(), flags);
-        assert!(code == 0 && !output.contains(".new"), "{output}");
-        for job in read_yaml(dir.path(), "prometheus.yml")["scrape_configs"].as_array().unwrap() {
+        assert_eq!(code, 0, "{output}");
+        assert!(!output.contains(".new"), "{output}");
+
+        let config = read_yaml(dir.path(), "prometheus.yml");
+        let jobs = config["scrape_configs"].as_array().unwrap();
+        assert!(!jobs.is_empty(), "{flags}");
+        for job in jobs {
             assert_eq!(job["static_configs"][0]["labels"]["exporter_url"], "https://redis.example.com");
         }
     }
+
     for wrong in ["monitor1:19121", "http://user:s3cret@monitor1", "http://monitor1/?a"] {
         let (code, output) = export(dir.path(), &format!(". --exporter-url {wrong}"));
-        assert!(code == 4 && output.contains("wanted an address") && !output.contains("s3cret"), "{output}");
+        assert_eq!(code, 4, "{output}");
+        assert!(output.contains("wanted an address"), "{output}");
+        assert!(!output.contains("s3cret"), "{output}");
     }
 }

@@ -34,6 +34,7 @@ fn start_proxy(listener: TcpListener) -> JoinHandle<Vec<(TcpStream, Vec<String>)
                 stream.write_all(b"HTTP/1.1 426 Upgrade Required\r\nContent-Length: 0\r\n\r\n").unwrap();
                 break;
             }
+
             let (first, rest) = body.split_at(10);
             let chunks = format!("a\r\n{first}\r\n{:x}\r\n{rest}\r\n0\r\n\r\n", rest.len());
             let head = format!("HTTP/1.1 {status}\r\nTransfer-Encoding: chunked\r\nConnection: keep-alive");
@@ -50,15 +51,17 @@ fn ask_server(response: Vec<u8>) -> (i32, String) {
     let url = format!("http://admin:s3cret@{}", listener.local_addr().unwrap());
     // The command may close the connection before it has read everything.
     let server = std::thread::spawn(move || drop(accept(&listener).0.write_all(&response)));
+
     let (code, output) = ask(&url);
     server.join().unwrap();
+
     assert!(!output.contains("s3cret"), "{output}");
     (code, output)
 }
 
 fn has_header(request: &[String], name: &str, value: &str) -> bool {
     let mut headers = request.iter().filter_map(|line| line.split_once(": "));
-    headers.any(|header| header.0.eq_ignore_ascii_case(name) && header.1 == value)
+    headers.any(|(found_name, found_value)| found_name.eq_ignore_ascii_case(name) && found_value == value)
 }
 
 #[test]
@@ -71,6 +74,7 @@ fn gets_the_answer_through_a_proxy_that_refuses_http_1_0() {
         let listener = TcpListener::bind(format!("{host}:0")).unwrap();
         let address = listener.local_addr().unwrap().to_string();
         let proxy = start_proxy(listener);
+
         let answer = ask(&format!("http://admin:s3%40cret@{address}/redis/"));
         assert_eq!(answer, (1, "No: the last copy would stop.\n".to_owned()));
 
@@ -86,16 +90,22 @@ fn gets_the_answer_through_a_proxy_that_refuses_http_1_0() {
 #[test]
 fn refuses_a_response_that_is_too_large() {
     let body = vec![b' '; (64 << 20) + 1];
+
     let (code, message) = ask_server([&b"HTTP/1.1 200 OK\r\n\r\n"[..], &body].concat());
+
     assert_eq!(code, 3);
-    assert!(message.len() < 200 && message.contains("a body of more than 67108864 bytes"), "{message:.200}");
+    assert!(message.len() < 200, "{message:.200}");
+    assert!(message.contains("a body of more than 67108864 bytes"), "{message:.200}");
 }
 
 #[test]
 fn refuses_a_response_that_is_cut_off() {
-    let (code, message) =
-        ask_server(b"HTTP/1.1 200 OK\r\nContent-Length: 99\r\n\r\n{\"clusters\":[]}".into());
-    assert!(code == 3 && message.contains("end of file before message length reached"), "{message}");
+    let response = b"HTTP/1.1 200 OK\r\nContent-Length: 99\r\n\r\n{\"clusters\":[]}";
+
+    let (code, message) = ask_server(response.into());
+
+    assert_eq!(code, 3, "{message}");
+    assert!(message.contains("end of file before message length reached"), "{message}");
 }
 
 #[test]
@@ -103,6 +113,7 @@ fn suggests_https_if_the_server_does_not_speak_http() {
     let tls_alert = b"\x15\x03\x03\x00\x02\x02\x32";
     for response in [&tls_alert[..], b""] {
         let (code, message) = ask_server(response.into());
-        assert!(code == 3 && message.contains("does not speak HTTP: is it https?"), "{message}");
+        assert_eq!(code, 3, "{message}");
+        assert!(message.contains("does not speak HTTP: is it https?"), "{message}");
     }
 }

@@ -24,11 +24,14 @@ fn converted(arguments: &[&str], environment: &[(&str, &str)]) -> (String, Clust
 
 fn converted_clusters(arguments: &[&str], environment: &[(&str, &str)]) -> (String, Vec<Cluster>) {
     let (code, text, error) = convert(arguments, environment);
-    assert_eq!((code, error.as_str()), (0, ""), "{arguments:?}");
+    assert_eq!(code, 0, "{arguments:?}");
+    assert_eq!(error.as_str(), "", "{arguments:?}");
     assert!(!text.contains("hunter2"), "a password in the output:\n{text}");
+
     let dir = tempdir().unwrap();
     let file = dir.path().join("config.yaml");
     fs::write(&file, &text).unwrap();
+
     let config = load(&Sources { file: Some(file), ..Sources::default() });
     let config = config.unwrap_or_else(|errors| panic!("{errors}\n{text}"));
     (text, config.clusters.iter().map(|cluster| Cluster::clone(cluster)).collect())
@@ -41,14 +44,17 @@ fn converts_address_and_credentials_from_flags_and_environment() {
     let flags =
         ["--redis.addr=redis://10.0.0.1:7000", "-redis.user", "monitor", "--redis.password", "hunter2"];
     let in_address = ["--redis.addr", "redis://monitor:hunter2@10.0.0.1:7000"];
+
     for (arguments, environment) in [(&[][..], &variables[..]), (&flags, &[]), (&in_address, &[])] {
         let (text, cluster) = converted(arguments, environment);
+
         assert_eq!(cluster.seeds[0].to_string(), "10.0.0.1:7000", "{text}");
         assert!(
             matches!(&cluster.credentials.password, Some(Secret::File(path)) if path.is_absolute()),
             "{text}"
         );
-        assert!(cluster.credentials.username.is_some() && cluster.tls.is_none(), "{text}");
+        assert!(cluster.credentials.username.is_some(), "{text}");
+        assert!(cluster.tls.is_none(), "{text}");
         assert!(cluster.command_stats, "{text}");
     }
 }
@@ -64,29 +70,32 @@ fn flags_override_the_environment_and_the_default_address_is_kept() {
 fn converts_tls_settings_only_for_tls_addresses() {
     let flags =
         ["--tls-ca-cert-file=/etc/ca.pem", "--tls-server-name=redis.example.com", "--skip-tls-verification"];
+
     let (text, cluster) = converted(&[&["--redis.addr=rediss://h:1"], &flags[..]].concat(), &[]);
     let tls = cluster.tls.unwrap();
     assert_eq!(tls.ca_file.unwrap().to_str(), Some("/etc/ca.pem"), "{text}");
-    assert_eq!((tls.server_name.as_deref(), tls.insecure_skip_verify), (Some("redis.example.com"), true));
+    assert_eq!(tls.server_name.as_deref(), Some("redis.example.com"));
+    assert!(tls.insecure_skip_verify);
+
     let (text, cluster) = converted(&flags, &[]);
-    assert!(
-        cluster.tls.is_none() && text.contains("# --tls-ca-cert-file: redis_exporter uses TLS only if"),
-        "{text}"
-    );
+    assert!(cluster.tls.is_none(), "{text}");
+    assert!(text.contains("# --tls-ca-cert-file: redis_exporter uses TLS only if"), "{text}");
 }
 
 #[test]
 fn names_every_setting_without_a_counterpart() {
-    let (text, _) = converted(
-        &[
-            "--is-cluster",
-            "--check-keys=db0=a*",
-            "--include-config-metrics=false",
-            "--basic-auth-password",
-            "hunter2",
-        ],
-        &[("REDIS_EXPORTER_INCL_MODULES_METRICS", "true"), ("REDIS_PASSWORD_FILE", "/run/passwords.json")],
-    );
+    let flags = [
+        "--is-cluster",
+        "--check-keys=db0=a*",
+        "--include-config-metrics=false",
+        "--basic-auth-password",
+        "hunter2",
+    ];
+    let variables =
+        [("REDIS_EXPORTER_INCL_MODULES_METRICS", "true"), ("REDIS_PASSWORD_FILE", "/run/passwords.json")];
+
+    let (text, _) = converted(&flags, &variables);
+
     let comments = text.split_once("# Not converted:\n").unwrap().1;
     let names: Vec<_> = comments.lines().map(|line| line.split(' ').nth(1).unwrap()).collect();
     assert_eq!(names, ["REDIS_EXPORTER_INCL_MODULES_METRICS:", "--basic-auth-password:", "--check-keys:"]);
@@ -103,8 +112,11 @@ fn rejects_unknown_flags_and_invalid_addresses() {
         (&["--redis.addr=http://u:hunter2@h"], "unknown scheme"),
     ] {
         let (code, text, error) = convert(arguments, &[]);
-        assert_eq!((code, text.as_str()), (4, ""), "{arguments:?}: {error}");
-        assert!(error.contains(message) && !error.contains("hunter2"), "{error}");
+
+        assert_eq!(code, 4, "{arguments:?}: {error}");
+        assert_eq!(text.as_str(), "", "{arguments:?}: {error}");
+        assert!(error.contains(message), "{error}");
+        assert!(!error.contains("hunter2"), "{error}");
     }
 }
 
@@ -113,28 +125,34 @@ fn password_file_is_converted_by_its_content() {
     let dir = tempdir().unwrap();
     let file = dir.path().join("redis-password");
     let variables = [("REDIS_PASSWORD_FILE", file.to_str().unwrap())];
+
     fs::write(&file, "{hunter2\n").unwrap();
     let (text, cluster) = converted(&[], &variables);
     assert_eq!(cluster.credentials.password, Some(Secret::File(file.clone())));
-    assert!(!text.contains("JSON") && text.contains("No address was given"), "{text}");
+    assert!(!text.contains("JSON"), "{text}");
+    assert!(text.contains("No address was given"), "{text}");
 
     let nodes = r#"{"redis://a:1": "hunter2", "redis://b:1": "hunter2", "redis://c:1": "", "rediss://u@d:1": "hunter2"}"#;
     fs::write(&file, format!("\u{feff}{nodes}\r\n")).unwrap();
     for arguments in [&[][..], &["--redis.addr="]] {
         let (text, clusters) = converted_clusters(arguments, &variables);
+
         let [pair, open, tls] = &clusters[..] else { panic!("{text}") };
-        assert!(text.contains(r#"seeds: ["a:1", "b:1"]"#) && text.contains("as JSON"), "{text}");
-        assert!(
-            open.credentials.password.is_none() && tls.tls.is_some() && tls.credentials.username.is_some(),
-            "{text}"
-        );
+        assert!(text.contains(r#"seeds: ["a:1", "b:1"]"#), "{text}");
+        assert!(text.contains("as JSON"), "{text}");
+        assert!(open.credentials.password.is_none(), "{text}");
+        assert!(tls.tls.is_some(), "{text}");
+        assert!(tls.credentials.username.is_some(), "{text}");
         assert_ne!(pair.credentials.password, tls.credentials.password);
     }
+
     assert_eq!(converted(&["--redis.addr=b:1"], &variables).1.seeds.len(), 1);
 
     fs::write(&file, nodes.trim_end_matches('}')).unwrap();
     let (code, _, error) = convert(&[], &variables);
-    assert!(code == 4 && error.contains("line 1: wanted JSON") && !error.contains("hunter2"), "{error}");
+    assert_eq!(code, 4, "{error}");
+    assert!(error.contains("line 1: wanted JSON"), "{error}");
+    assert!(!error.contains("hunter2"), "{error}");
 }
 
 #[test]
@@ -142,6 +160,7 @@ fn word_before_the_at_sign_is_never_printed_if_it_may_be_the_password() {
     let dir = tempdir().unwrap();
     let file = dir.path().join("redis-password");
     fs::write(&file, "hunter2\n").unwrap();
+
     for more in [
         &[][..],
         &["--redis.password=hunter2"],
@@ -149,13 +168,13 @@ fn word_before_the_at_sign_is_never_printed_if_it_may_be_the_password() {
         &["--redis.password-file=/absent"],
     ] {
         let (text, cluster) = converted(&[&["--redis.addr=redis://hunter2@h"], more].concat(), &[]);
-        assert!(cluster.credentials.username.is_none() && cluster.credentials.password.is_some(), "{text}");
+        assert!(cluster.credentials.username.is_none(), "{text}");
+        assert!(cluster.credentials.password.is_some(), "{text}");
     }
+
     let (text, cluster) = converted(&["--redis.addr=redis://monitor@h", "--redis.password=hunter2"], &[]);
-    assert!(
-        cluster.credentials.username == Some(Secret::Value("monitor".into())) && text.contains("Warning"),
-        "{text}"
-    );
+    assert!(cluster.credentials.username == Some(Secret::Value("monitor".into())), "{text}");
+    assert!(text.contains("Warning"), "{text}");
 }
 
 #[test]
@@ -171,6 +190,7 @@ fn line_ends_of_windows_change_nothing() {
     ];
     let with_ends = variables.map(|(name, value)| (name, format!("{value}\r")));
     let with_ends: Vec<_> = with_ends.iter().map(|(name, value)| (*name, value.as_str())).collect();
+
     assert_eq!(converted(&["--debug\r", "\r"], &with_ends).0, converted(&["--debug"], &variables).0);
 }
 
@@ -184,10 +204,10 @@ fn password_file_that_is_neither_json_nor_one_password_is_refused() {
     ] {
         fs::write(&file, text).unwrap();
         let (code, _, error) = convert(&["--redis.password-file", file.path().to_str().unwrap()], &[]);
-        assert!(
-            code == 4 && error.contains("without comments") && !error.contains("hunter2"),
-            "{text}: {error}"
-        );
+
+        assert_eq!(code, 4, "{text}: {error}");
+        assert!(error.contains("without comments"), "{text}: {error}");
+        assert!(!error.contains("hunter2"), "{text}: {error}");
     }
 }
 
@@ -202,21 +222,27 @@ fn converts_command_lines_as_units_have_them() {
         assert_eq!(cluster.seeds[0].to_string(), "10.0.0.1:7000");
         assert!(!text.contains("Warning"), "{text}");
     }
+
     let (text, cluster) = converted(&["--skip-tls-verification", "false", "--redis.addr=rediss://db"], &[]);
-    assert!(text.contains("turns --skip-tls-verification on") && !cluster.tls.unwrap().insecure_skip_verify);
+    assert!(text.contains("turns --skip-tls-verification on"));
+    assert!(!cluster.tls.unwrap().insecure_skip_verify);
+
     let (code, _, error) = convert(&["--redis.password hunter2"], &[]);
-    assert!(code == 4 && error.contains("--redis.password=VALUE") && !error.contains("hunter2"), "{error}");
+    assert_eq!(code, 4, "{error}");
+    assert!(error.contains("--redis.password=VALUE"), "{error}");
+    assert!(!error.contains("hunter2"), "{error}");
 }
 
 #[test]
 fn converts_single_keys_and_streams_and_explains_the_others() {
-    let (text, cluster) = converted(
-        &[
-            "--check-single-keys=db0=celery, bull%3A%7Bmail%7D%3Await,0=a+b%2C%22%0A,db1=other,a=b=c",
-            "--check-keys=a*",
-        ],
-        &[("REDIS_EXPORTER_CHECK_SINGLE_STREAMS", "orders,celery")],
-    );
+    let flags = [
+        "--check-single-keys=db0=celery, bull%3A%7Bmail%7D%3Await,0=a+b%2C%22%0A,db1=other,a=b=c",
+        "--check-keys=a*",
+    ];
+    let variables = [("REDIS_EXPORTER_CHECK_SINGLE_STREAMS", "orders,celery")];
+
+    let (text, cluster) = converted(&flags, &variables);
+
     let keys = Vec::from_iter(cluster.service.watched_keys.iter().map(|key| &**key));
     assert_eq!(keys, ["celery", "bull:{mail}:wait", "a b,\"\n", "orders"], "{text}");
     for comment in [

@@ -44,7 +44,7 @@ fn read_line(lines: &mut impl BufRead) -> String {
     line
 }
 
-/// The address in the line that reports where it listens.
+/// The address in the log line that reports where the program listens.
 fn listen_address(line: &str) -> String {
     assert!(line.contains("msg=listening"), "{line}");
     line.split_once("address=").unwrap().1.split(' ').next().unwrap().to_owned()
@@ -55,6 +55,7 @@ fn poll_count(address: &str) -> u64 {
     write!(stream, "GET /metrics HTTP/1.0\r\nHost: {address}\r\n\r\n").unwrap();
     let mut text = String::new();
     stream.read_to_string(&mut text).unwrap();
+
     let polls = text.lines().find_map(|line| line.strip_prefix("rediscluster_exporter_polls_total{"));
     polls.map_or(0, |sample| sample.rsplit(' ').next().unwrap().parse().unwrap())
 }
@@ -76,17 +77,19 @@ fn logfmt_has_one_line_per_event_from_start_to_stop() {
     let (program, mut lines) = Program::start(&["--cluster.name", "two words"]);
     let listening = read_line(&mut lines);
     await_polls(&listen_address(&listening), 5);
+
     assert!(program.terminate().success());
     let mut logged = listening;
     lines.read_to_string(&mut logged).unwrap();
+
     let logged: Vec<(&str, &str)> = logged.lines().map(|line| line.split_once(' ').unwrap()).collect();
     for (instant, rest) in &logged {
         let instant = instant.strip_prefix("ts=").unwrap();
-        assert!(
-            instant.len() == 24 && instant.starts_with("20") && instant.ends_with('Z'),
-            "{instant} {rest}"
-        );
+        assert_eq!(instant.len(), 24, "{instant} {rest}");
+        assert!(instant.starts_with("20"), "{instant} {rest}");
+        assert!(instant.ends_with('Z'), "{instant} {rest}");
     }
+
     let logged: Vec<&str> = logged.iter().map(|(_, rest)| *rest).collect();
     // Each event is logged once, although several polls have detected it.
     assert_eq!(
@@ -108,26 +111,31 @@ fn json_has_one_line_per_event_from_start_to_stop() {
     for _ in 0..4 {
         logged.push(serde_json::from_str(&read_line(&mut lines)).unwrap());
     }
+
     assert!(program.terminate().success());
     logged.extend(lines.lines().map(|line| serde_json::from_str(&line.unwrap()).unwrap()));
+
     let events: Vec<&str> = logged.iter().map(|line| line["event"].as_str().unwrap()).collect();
     assert_eq!(events, ["listening", "node_down", "cluster_down", "finding_opened", "stopping", "stopped"]);
     assert_eq!(logged[1]["error"], "connect");
     assert_eq!(logged[2]["nodes"], 0);
-    assert!(
-        logged.iter().all(|line| ["ts", "level", "msg"].iter().all(|key| line[key].is_string())),
-        "{logged:?}"
-    );
+    for line in &logged {
+        for key in ["ts", "level", "msg"] {
+            assert!(line[key].is_string(), "{logged:?}");
+        }
+    }
 }
 
 #[test]
 fn continues_when_stderr_is_closed() {
     let (program, mut lines) = Program::start(&["--log.level", "trace"]);
     let address = listen_address(&read_line(&mut lines));
+
     drop(lines);
     for _ in 0..2 {
         program.signal("HUP");
         await_polls(&address, 2);
     }
+
     assert!(program.terminate().success());
 }

@@ -16,6 +16,8 @@ fn load_yaml(text: &str) -> Config {
 
 #[test]
 fn word_is_the_password_unless_another_one_is_given() {
+    let secret = |text: &str| Secret::Value(text.into());
+    // Each row: the defaults, the keys of the cluster, the resulting user name and password, and the number of warnings.
     for (defaults, own, username, password, warnings) in [
         ("", "", None, "hunter2", 0),
         ("", "username: monitor", Some("monitor"), "hunter2", 0),
@@ -25,8 +27,8 @@ fn word_is_the_password_unless_another_one_is_given() {
         ("username: monitor, password: other", "", Some("hunter2"), "other", 1),
     ] {
         let config = load_yaml(&format!("defaults: {{{defaults}}}\nclusters: [{{name: a, {SEED}, {own}}}]"));
-        let (credentials, secret) =
-            (&config.clusters[0].credentials, |text: &str| Secret::Value(text.into()));
+
+        let credentials = &config.clusters[0].credentials;
         assert!(credentials.username == username.map(secret), "{defaults} / {own}");
         assert!(credentials.password == Some(secret(password)), "{defaults} / {own}");
         assert_eq!(config.warnings.len(), warnings, "{:?}", config.warnings);
@@ -49,9 +51,11 @@ fn export(keys: &str) -> String {
     fs::write(dir.path().join("same"), "hunter2\r\n").unwrap();
     fs::write(dir.path().join("other"), "other\n").unwrap();
     fs::write(dir.path().join("own.yaml"), format!("clusters: [{{name: a, {keys}}}]")).unwrap();
+
     let mut command = Command::new(env!("CARGO_BIN_EXE_redis-cluster-exporter"));
     let output =
         command.current_dir(&dir).args(["export", "out", "--config.file", "own.yaml"]).output().unwrap();
+
     let printed = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
     let written =
         fs::read_to_string(dir.path().join("out/config.yaml")).unwrap_or_else(|_| panic!("{printed}"));
@@ -69,8 +73,10 @@ fn export_writes_no_word_that_may_be_the_password() {
         ("password_command: [token]", "write the username"),
     ] {
         let text = export(&format!("{SEED}, {own}"));
-        assert!(text.contains(wanted) && !text.contains("hunter2"), "{own}: {text}");
+        assert!(text.contains(wanted), "{own}: {text}");
+        assert!(!text.contains("hunter2"), "{own}: {text}");
     }
+
     assert!(export(&format!("{SEED}, password_file: other")).contains("username: \"hunter2\""));
 }
 
@@ -82,10 +88,9 @@ fn export_writes_no_argument_of_a_command_line() {
         ("KEY=hunter2 token", "PROGRAM"),
     ] {
         let text = export(&format!("seeds: ['127.0.0.1:1'], password_command: {command}"));
-        assert!(
-            text.contains(&format!("password_command: [\"{program}\"]")) && !text.contains("hunter2"),
-            "{text}"
-        );
-        assert!(text.contains("add the arguments") && text.contains("no shell splits this text"), "{text}");
+        assert!(text.contains(&format!("password_command: [\"{program}\"]")), "{text}");
+        assert!(!text.contains("hunter2"), "{text}");
+        assert!(text.contains("add the arguments"), "{text}");
+        assert!(text.contains("no shell splits this text"), "{text}");
     }
 }

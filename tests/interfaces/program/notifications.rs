@@ -50,10 +50,11 @@ fn to_alert(check: &str, priority: &str, text: &str, exporter: &str) -> Value {
 
 /// An alert of the exporter, as the rules make it.
 fn convert_alert(due: &Alert, exporter: &str) -> Value {
-    let (message, check) =
-        (due.message.as_ref().unwrap(), CHECKS.iter().find(|it| it.code == due.check).unwrap());
-    let mut alert =
-        to_alert(due.check, due.severity.as_str(), &due.text.as_ref().unwrap().replace('\n', ""), exporter);
+    let message = due.message.as_ref().unwrap();
+    let check = CHECKS.iter().find(|check| check.code == due.check).unwrap();
+    let text = due.text.as_ref().unwrap().replace('\n', "");
+
+    let mut alert = to_alert(due.check, due.severity.as_str(), &text, exporter);
     alert["labels"]["alertname"] = json!(alert_name(check));
     alert["labels"]["redis_shard"] = json!(*due.place.shard);
     alert["labels"]["redis_node"] = json!(*due.place.node);
@@ -70,10 +71,14 @@ fn convert_alert(due: &Alert, exporter: &str) -> Value {
 /// The alert of a check that is due in a cluster, as the rules make it, and its first command.
 fn find_alert(cluster: &Cluster, check: &str, exporter: &str) -> (Value, String) {
     let mut analyzer = Analyzer::new();
-    let mut polls = (0..200).map(|poll| analyzer.poll(&cluster.clone().later(Duration::from_secs(poll * 5))));
-    let checked = polls.find(|checked| checked.is_due(check) == Some(true)).unwrap();
-    let alert = checked.0.alerts.iter().find(|alert| alert.check == check && alert.is_due).unwrap();
-    (convert_alert(alert, exporter), commands(&checked, check)[0].replace(" --yes", ""))
+    for poll in 0..200 {
+        let checked = analyzer.poll(&cluster.clone().later(Duration::from_secs(poll * 5)));
+        if checked.is_due(check) == Some(true) {
+            let alert = checked.0.alerts.iter().find(|alert| alert.check == check && alert.is_due).unwrap();
+            return (convert_alert(alert, exporter), commands(&checked, check)[0].replace(" --yes", ""));
+        }
+    }
+    panic!("{check} is never due");
 }
 
 /// The text as the reader sees it.
@@ -92,6 +97,7 @@ fn assert_links_work(message: &Message, exporter: &Exporter, check: &str) {
     let paths =
         message.text.split(&start).skip(1).filter_map(|rest| rest.split(['|', ')', '"', '\n']).next());
     let paths = std::collections::BTreeSet::from_iter(paths.map(str::to_owned));
+
     let page = format!("/clusters/{CLUSTER}");
     assert_eq!(Vec::from_iter(&paths), [&page, &format!("/runbooks/{check}")]);
     for path in paths {
@@ -103,9 +109,11 @@ fn assert_links_work(message: &Message, exporter: &Exporter, check: &str) {
 fn page_and_ticket_have_priority_node_command_and_links_until_they_are_resolved() {
     let served = Served::start(Cluster::healthy(1, 1));
     let exporter = Exporter::start(&[&served.seed("m1")]);
+
     let named = Cluster::healthy(3, 1).hostname("m1", "redis-0.redis.shop.svc.cluster.local");
     let split = named.clone().split(&["m1"]).claims("r1", 0..=5460);
     let risky = named.setting("m1", "cluster-node-timeout", "500");
+    // Each case: check, priority, the alert with its command, and its level in Slack, PagerDuty and Opsgenie.
     let cases = [
         (
             "split_brain",
@@ -120,21 +128,22 @@ fn page_and_ticket_have_priority_node_command_and_links_until_they_are_resolved(
             ["#439fe0", "info", "P3"],
         ),
     ];
+
     for alertmanager in start_alertmanagers() {
         for (check, priority, (mut alert, command), levels) in cases.clone() {
             let messages = alertmanager.send(&[alert.clone()]);
+
             assert_eq!(Vec::from_iter(SERVICES[..3].iter().map(|name| &messages[name].level)), levels);
             for (service, message) in messages {
                 let text = unescape(service, &message);
                 assert!(message.title.starts_with(&format!("{priority} {CLUSTER}: ")), "{message:#?}");
                 assert!((message.title.clone() + &text).contains("10.0.0.1:6379 (redis-0"), "{message:#?}");
-                assert!(
-                    text.contains("First: ") && text.contains(&format!("\n`{command}`")),
-                    "{command}: {message:#?}"
-                );
+                assert!(text.contains("First: "), "{command}: {message:#?}");
+                assert!(text.contains(&format!("\n`{command}`")), "{command}: {message:#?}");
                 assert!(!text.contains("` `"), "two commands in one line: {message:#?}");
                 assert_links_work(&message, &exporter, check);
             }
+
             alert["endsAt"] = json!("2020-01-01T01:00:00Z");
             for (service, message) in alertmanager.send(&[alert]) {
                 let level = message.level.to_lowercase();
@@ -167,21 +176,29 @@ fn large_group_stays_within_the_limits_and_has_one_whole_step() {
             "Nöde 10.0.0.{node}:6379 has {}much. Second sentence.{steps}",
             "10.0.0.1:6379 ".repeat(15)
         );
-        alerts.push(to_alert("node_slow", "P2", &text, "exporter.example"));
-        alerts[node - 10]["labels"]["redis_node"] = json!(node.to_string());
+        let mut alert = to_alert("node_slow", "P2", &text, "exporter.example");
+        alert["labels"]["redis_node"] = json!(node.to_string());
         // Alertmanager sends an old alert at once, before the others have joined its group.
-        alerts[node - 10].as_object_mut().unwrap().remove("startsAt");
+        alert.as_object_mut().unwrap().remove("startsAt");
+        alerts.push(alert);
     }
+
     for alertmanager in start_alertmanagers() {
         for (service, message) in alertmanager.send(&alerts) {
-            let (title, text) = (&message.title, unescape(service, &message));
+            let title = &message.title;
+            let text = unescape(service, &message);
             let is_cut_after_word = title.ends_with(":6379… (and 29 more)") && title.chars().count() <= 130;
             assert_eq!(is_cut_after_word, service == "opsgenie", "{message:#?}");
-            assert!(service == "email" || (title.len() <= 1024 && message.text.len() < 8000), "{message:#?}");
+            if service != "email" {
+                assert!(title.len() <= 1024, "{message:#?}");
+                assert!(message.text.len() < 8000, "{message:#?}");
+            }
+
             let plain = text.split("text/html").next().unwrap();
-            let counts = [&*format!("`{command}` (Caution: one.)"), "redis-cli", "Also firing"]
-                .map(|it| plain.matches(it).count());
-            assert_eq!(counts, [1, 1, 9], "{message:#?}");
+            let count = |part: &str| plain.matches(part).count();
+            assert_eq!(count(&format!("`{command}` (Caution: one.)")), 1, "{message:#?}");
+            assert_eq!(count("redis-cli"), 1, "{message:#?}");
+            assert_eq!(count("Also firing"), 9, "{message:#?}");
         }
     }
 }
@@ -194,6 +211,7 @@ fn alert_about_clients_does_not_join_the_group_of_another_alert() {
     if available(&alertmanager) {
         let alertmanager = Alertmanager::start(&alertmanager, &SERVICES[..1]);
         alertmanager.send(&[failed]);
+
         assert_eq!(alertmanager.send(&[failing])["slack"].title, format!("P2 {CLUSTER}: Requests fail."));
     }
 }
@@ -210,8 +228,10 @@ fn owner_is_in_the_title_and_clusters_that_are_unreachable_together_share_one_me
             json!({ "headline": cause, "finding": "No node replies.", "first_step": "Test a node." });
         alerts.push(json!({ "labels": labels, "annotations": annotations }));
     }
+
     let mut alone = to_alert("node_slow", "P2", "Node is slow.", "exporter.example");
     alone["labels"]["redis_environment"] = json!("test");
+
     for alertmanager in start_alertmanagers() {
         for (service, message) in alertmanager.send(&alerts) {
             let text = unescape(service, &message);
@@ -220,20 +240,18 @@ fn owner_is_in_the_title_and_clusters_that_are_unreachable_together_share_one_me
                 "teams" => r"\<a>",
                 _ => "<a>",
             };
+
             assert!(
                 service == "email" || message.title == format!("P1 ({owner}, test): {cause} (and 199 more)"),
                 "{message:#?}"
             );
-            assert!(
-                text.contains("Clusters: cluster-000, cluster-001, ") && !text.contains("cluster-050"),
-                "{message:#?}"
-            );
-            assert!(
-                text.contains("No node replies.") && text.contains("First: Test a node."),
-                "{message:#?}"
-            );
+            assert!(text.contains("Clusters: cluster-000, cluster-001, "), "{message:#?}");
+            assert!(!text.contains("cluster-050"), "{message:#?}");
+            assert!(text.contains("No node replies."), "{message:#?}");
+            assert!(text.contains("First: Test a node."), "{message:#?}");
             assert!(!text.contains("cluster-001 ("), "{message:#?}");
         }
+
         for message in alertmanager.send(std::slice::from_ref(&alone)).into_values() {
             assert_eq!(message.title, format!("P2 {CLUSTER} (test): Node is slow."));
         }
@@ -243,12 +261,9 @@ fn owner_is_in_the_title_and_clusters_that_are_unreachable_together_share_one_me
 #[test]
 fn text_from_servers_stays_text() {
     let name = "<!channel> <a href=x>a</a> *b* [c](http://d) {{ .e }} &lt;";
-    let alert = to_alert(
-        "nodes_differ",
-        "P3",
-        &format!("User {name} differs. Again: {name} # f"),
-        "exporter.example",
-    );
+    let text = format!("User {name} differs. Again: {name} # f");
+    let alert = to_alert("nodes_differ", "P3", &text, "exporter.example");
+
     for alertmanager in start_alertmanagers() {
         for (service, Message { title, text, .. }) in alertmanager.send(std::slice::from_ref(&alert)) {
             let wanted = match service {
@@ -275,14 +290,14 @@ fn printed_command_sends_a_test_page_and_other_alerts_have_their_summary() {
         });
         for message in alertmanager.send(&[about_exporter]).into_values() {
             assert_eq!(message.title, "P2: No exporter: none is scraped.");
-            assert!(
-                message.text.contains("For long.") && message.text.contains(" First: look."),
-                "{message:#?}"
-            );
+            assert!(message.text.contains("For long."), "{message:#?}");
+            assert!(message.text.contains(" First: look."), "{message:#?}");
         }
+
         let command =
             alertmanager.printed.lines().last().unwrap().replace("localhost:9093", &alertmanager.address);
         run("sh", &["-c", &command]);
+
         for message in alertmanager.await_messages().into_values() {
             assert_eq!(message.title, "P1 test: This is a test page.");
         }

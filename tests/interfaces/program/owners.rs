@@ -33,14 +33,19 @@ fn list_clusters(page: &Page) -> String {
 #[test]
 fn json_and_service_discovery_have_the_keys_that_are_set() {
     let exporter = Exporter::with_file(&config("payments"));
+
+    let report = get_json(&exporter, "/api/v1/clusters");
+    let targets = get_json(&exporter, "/api/v1/sd");
+
+    // Owner and environment of the clusters a, b and c.
     let wanted = [[Some("payments"), Some("production")], [Some(ODD), Some("staging")], [None, None]];
-    let (report, targets) = (get_json(&exporter, "/api/v1/clusters"), get_json(&exporter, "/api/v1/sd"));
     for (index, wanted) in wanted.into_iter().enumerate() {
         let wanted = wanted.map(|value| value.map(Value::from));
         assert_eq!(["owner", "environment"].map(|key| report["clusters"][index].get(key).cloned()), wanted);
         let labels = ["__meta_redis_owner", "__meta_redis_environment"];
         assert_eq!(labels.map(|key| targets[index]["labels"].get(key).cloned()), wanted);
     }
+
     assert_eq!(get_json(&exporter, "/api/v1/clusters/b")["clusters"][0]["owner"], ODD);
 }
 
@@ -56,11 +61,14 @@ fn start_page_filters_by_owner_and_environment() {
     ] {
         assert_eq!(list_clusters(&get_page(&exporter, path)), wanted, "{path}");
     }
+
     let page = get_page(&exporter, "/");
     let link = page.all("a").find(|link| link.text == ODD).unwrap();
     assert_eq!(list_clusters(&get_page(&exporter, link.attribute("href"))), "b");
+
     let empty = exporter.get("/?owner=%3Cscript%3E", "").unwrap().body;
-    assert!(empty.contains("No cluster matches the filter") && !empty.contains("<script>"), "{empty}");
+    assert!(empty.contains("No cluster matches the filter"), "{empty}");
+    assert!(!empty.contains("<script>"), "{empty}");
 }
 
 #[test]
@@ -70,7 +78,9 @@ fn reload_changes_the_owner_and_counts_the_clusters_again() {
     exporter.until("all are together", |it| {
         it.find("rediscluster_unreachable_together", &together("a")) == Some(1.0)
     });
+
     exporter.reload(&config("search").replace("\"c\"", "\"d\""));
+
     let samples = exporter.until("d is together", |it| {
         it.find("rediscluster_unreachable_together", &together("d")) == Some(1.0)
     });

@@ -11,6 +11,7 @@ const PROGRAM: &str = env!("CARGO_BIN_EXE_redis-cluster-exporter");
 fn run_checks(config: &str, flags: &[&str]) -> (i32, String) {
     let file = tempfile::NamedTempFile::new().unwrap();
     fs::write(&file, config).unwrap();
+
     let mut command = Command::new(PROGRAM);
     let output =
         command.env_clear().args(["checks", "--config.file"]).arg(file.path()).args(flags).output().unwrap();
@@ -25,6 +26,7 @@ fn checks_prints_the_values_in_force() {
   - {{ name: a|b, seeds: [a], limits: {{ fragmentation_ratio: 3, host_memory_bytes: 4GiB }}, expect: {{ nodes: 6 }} }}
   - {{ name: c, seeds: [c], checks: {{ big_keys: {{ enabled: false }}, node_failed: {{ hold: 0 }} }} }}"
     );
+
     for (config, flags, wanted) in [
         (defaults, &[][..], "`node_failed` | P3 | 1m30s |"),
         (&both, &[], r"`node_failed` | P3 | 0s (c) or 1m30s (a\|b) |"),
@@ -35,7 +37,8 @@ fn checks_prints_the_values_in_force() {
         (&both, &["--cluster.name=a|b"], "| `expect` {nodes: 6} |"),
     ] {
         let (code, text) = run_checks(config, flags);
-        assert!(code == 0 && text.contains(wanted), "{wanted}: {text:.500}");
+        assert_eq!(code, 0, "{wanted}: {text:.500}");
+        assert!(text.contains(wanted), "{wanted}: {text:.500}");
     }
 }
 
@@ -50,7 +53,8 @@ fn errors_below_checks_say_what_to_write() {
         ("RedisClusterMemoryFullSoon: { enabled: false }", "exporter.rules.yml"),
     ] {
         let (code, text) = run_checks(&format!("defaults: {{ checks: {{ {checks} }} }}"), &[]);
-        assert!(code == 4 && text.contains(wanted), "{checks}: {text:.500}");
+        assert_eq!(code, 4, "{checks}: {text:.500}");
+        assert!(text.contains(wanted), "{checks}: {text:.500}");
     }
 }
 
@@ -62,16 +66,13 @@ fn terminal_gets_plain_text_of_its_width_and_a_pipe_gets_markdown() {
     ] {
         let markdown = fs::read_to_string(format!("docs/reference/{page}.md")).unwrap();
         assert!(run(PROGRAM, &[command]) == markdown, "{command}");
-        let text = run("script", &["-qec", &format!("stty cols 100; '{PROGRAM}' {command}"), "/dev/null"])
-            .replace('\r', "");
+
+        let line = format!("stty cols 100; '{PROGRAM}' {command}");
+        let text = run("script", &["-qec", &line, "/dev/null"]).replace('\r', "");
         assert!(text.contains(wanted), "{text:.3000}");
         assert_eq!(["<br>", "<!--", "](", "|---", "`"].into_iter().find(|mark| text.contains(mark)), None);
         // A block of code is not broken.
-        assert_eq!(
-            text.lines().find(
-                |line| line.chars().count() > 100 && !markdown.contains(&format!("\n{}\n", line.trim()))
-            ),
-            None
-        );
+        let is_code = |line: &str| markdown.contains(&format!("\n{}\n", line.trim()));
+        assert_eq!(text.lines().find(|line| line.chars().count() > 100 && !is_code(line)), None);
     }
 }

@@ -23,6 +23,7 @@ fn encode(text: &str) -> Vec<Vec<u8>> {
             files.push(text.into_bytes());
         }
     }
+
     files.push(format!("\u{feff}{text}").chars().flat_map(|c| u32::from(c).to_le_bytes()).collect());
     files
 }
@@ -32,6 +33,7 @@ fn load_yaml(bytes: impl AsRef<[u8]>) -> Result<Config, String> {
     let directory = tempdir().unwrap();
     let file = directory.path().join("c.yaml");
     fs::write(&file, bytes).unwrap();
+
     let name = format!("{}:", file.display());
     load(&Sources { file: Some(file), ..Sources::default() })
         .map_err(|errors| errors.to_string().replace(&name, ""))
@@ -45,15 +47,14 @@ fn load_variable(name: &str, value: &str) -> Option<Config> {
 /// Asserts one warning with this text, or none if it is empty.
 fn assert_warning(config: &Config, wanted: &str) {
     let warnings = &config.warnings;
-    assert!(
-        warnings.len() == usize::from(!wanted.is_empty()) && warnings.concat().contains(wanted),
-        "{wanted}: {warnings:?}"
-    );
+    assert_eq!(warnings.len(), usize::from(!wanted.is_empty()), "{wanted}: {warnings:?}");
+    assert!(warnings.concat().contains(wanted), "{wanted}: {warnings:?}");
 }
 
 #[test]
 fn configuration_is_read_in_every_unicode_encoding() {
-    for bytes in encode(YAML).into_iter().chain([[b"# K\xf6ln\n", YAML.as_bytes()].concat()]) {
+    let with_latin1_comment = [b"# K\xf6ln\n", YAML.as_bytes()].concat();
+    for bytes in encode(YAML).into_iter().chain([with_latin1_comment]) {
         let config = load_yaml(bytes).unwrap();
         assert_eq!(&*config.clusters[0].name, "köln");
         assert_warning(&config, "");
@@ -77,8 +78,10 @@ fn damaged_line_is_named_with_its_cause() {
         ("    hot_keys:\u{a0}true".as_bytes(), "no-break space"),
     ] {
         let errors = load_yaml([YAML.as_bytes(), line, b"\n"].concat()).unwrap_err();
-        assert!(errors.starts_with("4:") && errors.contains(wanted), "{wanted}: {errors}");
+        assert!(errors.starts_with("4:"), "{wanted}: {errors}");
+        assert!(errors.contains(wanted), "{wanted}: {errors}");
     }
+
     for (value, wanted) in [("“a”", "typographic quote"), ("a\u{200b}", "invisible"), ("'“a”' # “b”", "")]
     {
         assert_warning(&load_yaml(format!("{YAML}    password: {value}")).unwrap(), wanted);
@@ -96,8 +99,10 @@ fn shares_take_percentages() {
     ] {
         let limits = format!("{{ memory_used_ratio: {text}, fragmentation_ratio: 3 }}");
         let config = load_yaml(format!("{YAML}defaults: {{ limits: {limits} }}")).unwrap();
+
         let limits = &config.clusters[0].limits;
-        assert_eq!((limits.memory_used_ratio, limits.fragmentation_ratio), (ratio, 3.0));
+        assert_eq!(limits.memory_used_ratio, ratio);
+        assert_eq!(limits.fragmentation_ratio, 3.0);
         assert_warning(&config, warning);
     }
 }
@@ -135,7 +140,10 @@ fn anchor_without_a_value_is_refused_only_in_place_of_a_secret() {
     ] {
         let errors = load_yaml(format!("{YAML}defaults:\n  {keys}\n")).err();
         assert_eq!(errors.is_some(), is_refused, "{keys}: {errors:?}");
-        assert!(errors.is_none_or(|errors| errors.contains("names an anchor") && !errors.contains("word")));
+        if let Some(errors) = errors {
+            assert!(errors.contains("names an anchor"));
+            assert!(!errors.contains("word"));
+        }
     }
 }
 
@@ -161,16 +169,19 @@ fn links_of_kubernetes_services_are_ignored_and_guessed_keys_are_not() {
     for name in ["SERVICE_HOST", "SERVICE_PORT_HTTP", "PORT", "PORT_80_TCP_ADDR"] {
         assert!(load_variable(&format!("METRICS_{name}"), "tcp://10.0.0.1:80").is_some(), "{name}");
     }
+
     assert!(load_variable("WEB_PORT", "80").is_none());
 }
 
 #[test]
 fn only_the_first_of_many_errors_are_shown() {
+    // Each row: the start of a section, a wrong line that is repeated below it, and the line number of the first error.
     for (start, line, first) in
         [("poll:\n", "  kN: 1\n", 5), ("  - name: b\n    seeds:\n", "    - h:xN\n", 6)]
     {
         let lines: String = (0..1000).map(|n| line.replace('N', &n.to_string())).collect();
         let errors = load_yaml(format!("{YAML}{start}{lines}")).unwrap_err();
+
         let numbers: Vec<u32> =
             errors.lines().filter_map(|line| line.split(':').next()?.parse().ok()).collect();
         assert_eq!(numbers, Vec::from_iter(first..first + 50));
@@ -186,6 +197,7 @@ fn password_loses_its_line_end_and_keeps_spaces() {
         fs::write(&file, bytes).unwrap();
         assert_eq!(Secret::File(file.clone()).read().unwrap().expose_secret(), "pä ss ");
     }
+
     let config = load_variable("CLUSTER__PASSWORD", "pass\n").unwrap();
     assert_eq!(
         config.clusters[0].credentials.password,
@@ -200,11 +212,13 @@ fn certificates_and_keys_are_read_in_every_layout() {
     let (cert_file, key_file) = authority.issue("client", "exporter");
     let read = || (tls_files::certificates(&cert_file).unwrap(), tls_files::key(&key_file).unwrap());
     let wanted = read();
+
     for (file, der) in [(&cert_file, wanted.0[0].as_ref()), (&key_file, wanted.1.secret_der())] {
         let text = fs::read_to_string(file).unwrap();
         let layouts = ["", " ", "\\n", "  \n    "].map(|end| text.replace('\n', end).into_bytes());
         let commented =
             fs::read_to_string(authority.path("ca.pem")).unwrap().replace("-----B", "# -----B") + &text;
+
         for bytes in encode(&text).into_iter().chain(layouts).chain([commented.into_bytes(), der.to_vec()]) {
             fs::write(file, bytes).unwrap();
             assert_eq!(read(), wanted);
@@ -218,11 +232,9 @@ fn unusable_tls_file_is_a_warning_with_line_and_cause() {
     let (cert_file, key_file) = authority.issue("a", "exporter");
     authority.issue("b", "exporter");
     fs::write(authority.path("cut.pem"), &fs::read(cert_file).unwrap()[..200]).unwrap();
-    fs::write(
-        authority.path("locked.key"),
-        fs::read_to_string(key_file).unwrap().replace("PRIVATE", "ENCRYPTED PRIVATE"),
-    )
-    .unwrap();
+    let encrypted = fs::read_to_string(key_file).unwrap().replace("PRIVATE", "ENCRYPTED PRIVATE");
+    fs::write(authority.path("locked.key"), encrypted).unwrap();
+
     for (files, place, cause) in [
         (["ca.pem", "a.pem", "a.key"], "", ""),
         (["none.pem", "a.pem", "a.key"], ":5:7:", "No such file"),
@@ -235,6 +247,7 @@ fn unusable_tls_file_is_a_warning_with_line_and_cause() {
         let text =
             format!("{YAML}    tls:\n      ca_file: {ca}\n      cert_file: {cert}\n      key_file: {key}\n");
         let config = load_yaml(text).unwrap();
+
         assert_warning(&config, place);
         assert_warning(&config, cause);
     }
@@ -251,6 +264,7 @@ fn capture_with_a_lost_file_is_incomplete() {
         capture::write(directory.path(), &Cluster::healthy(3, 0).replies()).unwrap();
         let node = directory.path().join("10.0.0.1_6379");
         fs::rename(node.join(name), node.join(renamed)).unwrap();
+
         let error = capture::read(directory.path()).unwrap_err().to_string();
         assert!(error.contains(&format!("incomplete capture: {wanted}")), "{error}");
     }
@@ -261,8 +275,10 @@ fn one_anchor_serves_a_thousand_clusters_and_multiplying_aliases_are_refused() {
     let mut text =
         "clusters:\n  - &usual {name: first, seeds: [h], expect: &size {primaries: 3}}\n".to_owned();
     text.extend((1..1000).map(|n| format!("  - {{<<: *usual, name: c{n}, expect: *size}}\n")));
+
     let config = load_yaml(text).unwrap();
-    assert_eq!((config.clusters.len(), config.clusters[999].expect.primaries), (1000, Some(3)));
+    assert_eq!(config.clusters.len(), 1000);
+    assert_eq!(config.clusters[999].expect.primaries, Some(3));
 
     let levels = (1..12).map(|n| format!("a{n}: &a{n} [{}]\n", vec![format!("*a{}", n - 1); 9].join(", ")));
     let error = load_yaml(format!("a0: &a0 [x]\n{}", levels.collect::<String>())).unwrap_err();
@@ -274,14 +290,17 @@ fn huge_file_is_refused_without_being_read() {
     let huge = tempfile::NamedTempFile::new().unwrap();
     huge.as_file().set_len(1 << 36).unwrap();
     let path = huge.path().display();
+
     for (keys, wanted) in [
         (format!("tls: {{ca_file: {path}}}"), "larger than 8 MiB"),
         (format!("password_file: {path}"), "larger than 1 MiB"),
     ] {
         assert_warning(&load_yaml(format!("clusters: [{{name: a, seeds: [h], {keys}}}]")).unwrap(), wanted);
     }
+
     let error = load_yaml(format!("{YAML}web: {{config_file: {path}}}")).unwrap_err();
     assert!(error.contains("larger than 16 MiB"), "{error}");
+
     let endless = load(&Sources { file: Some("/dev/zero".into()), ..Sources::default() });
     assert!(endless.unwrap_err().to_string().contains("larger than 16 MiB"));
 }
@@ -295,10 +314,8 @@ fn web_configuration_that_sets_nothing_has_a_warning() {
         ("rate_limit: {interval: 1s, burst: 5}", ""),
     ] {
         fs::write(&file, text).unwrap();
-        assert_warning(
-            &load_yaml(format!("{YAML}web: {{config_file: {}}}", file.path().display())).unwrap(),
-            wanted,
-        );
+        let config = load_yaml(format!("{YAML}web: {{config_file: {}}}", file.path().display())).unwrap();
+        assert_warning(&config, wanted);
     }
 }
 
@@ -307,7 +324,10 @@ fn no_break_space_in_toml_is_the_only_error() {
     let directory = tempdir().unwrap();
     let file = directory.path().join("c.toml");
     fs::write(&file, "[[clusters]]\nname\u{a0}= 'a'\nseeds = ['10.0.0.1']\n").unwrap();
+
     let errors = load(&Sources { file: Some(file), ..Sources::default() }).unwrap_err().to_string();
-    assert!(errors.contains("c.toml:2") && errors.contains("no-break space"), "{errors}");
+
+    assert!(errors.contains("c.toml:2"), "{errors}");
+    assert!(errors.contains("no-break space"), "{errors}");
     assert_eq!(errors.lines().count(), 1, "{errors}");
 }

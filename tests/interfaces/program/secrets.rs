@@ -15,6 +15,7 @@ fn run(files: &[(&str, &str)], arguments: &[&str], environment: &[(&str, &str)])
     for (name, text) in files {
         fs::write(directory.path().join(name), text).unwrap();
     }
+
     let mut command = Command::new(env!("CARGO_BIN_EXE_redis-cluster-exporter"));
     command.env_clear().envs(environment.iter().copied()).args(arguments).current_dir(&directory);
     let output = command.output().unwrap();
@@ -83,6 +84,7 @@ fn spoil<'a>(text: &'a str, separator: &str, mistakes: &'a [&str]) -> Vec<String
             spoiled.push(lines.join("\n"));
         }
     }
+
     assert!(spoiled.len() > 100);
     spoiled
 }
@@ -93,6 +95,7 @@ fn load_text(directory: &Path, name: &str, text: &str) -> String {
     fs::write(&file, text).unwrap();
     let sources = Sources { file: Some(file.clone()), ..Sources::default() };
     let web = web_config::read(&file).outcome;
+
     let errors = [load(&sources).err(), web.as_ref().err().cloned()];
     let errors = errors.iter().flatten().map(ToString::to_string).collect::<String>();
     format!("{errors}{:?}{web:?}", load(&sources))
@@ -218,7 +221,9 @@ fn other_files_given_as_configuration_are_refused_without_printing_them() {
                 &["--config.file", name, "127.0.0.1:1"],
             ] {
                 let (code, printed) = run(&[(name, text), good], arguments, &[]);
-                assert!(code == 4 && !printed.contains(SECRET), "{text}\n{arguments:?}: {code} {printed}");
+
+                assert_eq!(code, 4, "{text}\n{arguments:?}: {code} {printed}");
+                assert!(!printed.contains(SECRET), "{text}\n{arguments:?}: {code} {printed}");
                 assert!(printed.contains(&format!("{name}:")), "{printed}");
             }
         }
@@ -255,7 +260,8 @@ fn arguments_with_a_secret_are_refused_without_printing_it() {
         &["config", "from-redis-exporter", "--tls-client-key-file=-----BEGIN PRIVATE KEY-----hunter2"],
     ] {
         let (code, printed) = run(&[], arguments, &[]);
-        assert!(code == 4 && !printed.contains(SECRET), "{arguments:?}: {code} {printed}");
+        assert_eq!(code, 4, "{arguments:?}: {code} {printed}");
+        assert!(!printed.contains(SECRET), "{arguments:?}: {code} {printed}");
     }
 }
 
@@ -279,8 +285,10 @@ fn variables_with_a_secret_are_refused_without_printing_it() {
         let name = format!("REDIS_CLUSTER_EXPORTER_{name}");
         let file = [("c.yaml", "clusters: [{name: a, seeds: ['127.0.0.1:1']}]")];
         let (code, printed) = run(&file, &["config", "check"], &[(&name, value)]);
+
         let lower = printed.to_lowercase();
-        assert!(code == 4 && !lower.contains(SECRET), "{name}={value}: {code} {printed}");
+        assert_eq!(code, 4, "{name}={value}: {code} {printed}");
+        assert!(!lower.contains(SECRET), "{name}={value}: {code} {printed}");
     }
 }
 
@@ -298,6 +306,8 @@ fn secret_in_place_of_a_path_is_not_printed() {
         let arguments =
             ["check", "--config.file", "c.yaml", "--poll.interval", "200ms", "--log.level", "trace"];
         let (code, printed) = run(&[("c.yaml", &text)], &arguments, &[]);
-        assert!((1..4).contains(&code) && !printed.contains(SECRET), "{key}: {code} {printed}");
+
+        assert!((1..4).contains(&code), "{key}: {code} {printed}");
+        assert!(!printed.contains(SECRET), "{key}: {code} {printed}");
     }
 }

@@ -27,6 +27,7 @@ async fn the_service() {
         Arc::new(ArcSwap::from_pointee(vec![ServedCluster::new("a".into(), HOUR, receiver)]));
     let service = SystemdNotifier::default();
     let served = Arc::clone(&clusters);
+
     let events = async {
         service.notify_reloading();
         service.notify_reloaded();
@@ -38,26 +39,28 @@ async fn the_service() {
         served.store(Arc::new(vec![web::stalled("a")]));
         sleep(Duration::from_millis(600)).await;
     };
+
     service.notify_until(clusters, events).await;
 }
 
-fn run_service(socket: &std::path::Path, watchdog: bool) -> Child {
+fn run_service(socket: &std::path::Path, has_watchdog: bool) -> Child {
     let mut command = Command::new(std::env::current_exe().unwrap());
     command.args(["--ignored", "--exact", "program::systemd_service::the_service"]).stdout(Stdio::null());
     command.env("NOTIFY_SOCKET", socket).env_remove("WATCHDOG_PID").env_remove("WATCHDOG_USEC");
-    if watchdog {
+    if has_watchdog {
         command.env("WATCHDOG_USEC", "200000");
     }
     command.spawn().unwrap()
 }
 
 /// All notifications of the service until it ends, one line each.
-fn received_messages(watchdog: bool) -> Vec<String> {
+fn received_messages(has_watchdog: bool) -> Vec<String> {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("notify");
     let socket = UnixDatagram::bind(&path).unwrap();
-    let mut child = run_service(&path, watchdog);
+    let mut child = run_service(&path, has_watchdog);
     assert!(child.wait().unwrap().success());
+
     socket.set_nonblocking(true).unwrap();
     let mut lines = Vec::new();
     let mut buffer = [0; 256];
@@ -78,6 +81,7 @@ fn ready_reload_and_stop_are_reported_in_order() {
 #[test]
 fn watchdog_messages_stop_when_a_poll_loop_stalls() {
     let lines = received_messages(true);
+
     let stalled = lines.iter().rposition(|line| line == "READY=1").unwrap();
     let (running, after_stall) = lines.split_at(stalled);
     let watchdog_messages = |lines: &[String]| lines.iter().filter(|line| *line == "WATCHDOG=1").count();
@@ -95,6 +99,7 @@ fn limit_of_open_files_is_raised() {
     command.args(["-c", limited, env!("CARGO_BIN_EXE_redis-cluster-exporter")]);
     command.args(["--web.listen-address", "127.0.0.1:0", "127.0.0.1:1"]).stderr(Stdio::null());
     let mut exporter = command.spawn().unwrap();
+
     let limits = || {
         let text = std::fs::read_to_string(format!("/proc/{}/limits", exporter.id())).unwrap();
         let line = text.lines().find_map(|line| line.strip_prefix("Max open files")).unwrap().to_owned();
@@ -104,9 +109,11 @@ fn limit_of_open_files_is_raised() {
     while limits() != [900, 900] && Instant::now() < until {
         std::thread::sleep(Duration::from_millis(10));
     }
+
     let raised = limits();
     exporter.kill().unwrap();
     exporter.wait().unwrap();
+
     assert_eq!(raised, [900, 900]);
 }
 
@@ -115,12 +122,16 @@ fn failed_reload_is_an_error_in_the_journal_and_the_status() {
     let folder = tempfile::tempdir().unwrap();
     let [file, log, socket] = ["config.yaml", "log", "notify"].map(|name| folder.path().join(name));
     std::fs::write(&file, "clusters: [{ name: a, seeds: ['127.0.0.1:1'] }]").unwrap();
-    let (journal, systemd) = (std::fs::File::create(&log).unwrap(), UnixDatagram::bind(&socket).unwrap());
-    let stream = journal.metadata().map(|it| format!("{}:{}", it.dev(), it.ino())).unwrap();
+    let journal = std::fs::File::create(&log).unwrap();
+    let systemd = UnixDatagram::bind(&socket).unwrap();
+    let metadata = journal.metadata().unwrap();
+    let stream = format!("{}:{}", metadata.dev(), metadata.ino());
+
     let mut command = Command::new(env!("CARGO_BIN_EXE_redis-cluster-exporter"));
     command.args(["--web.listen-address", "127.0.0.1:0", "--config.file"]).arg(&file).stderr(journal);
     let mut exporter = command.env("JOURNAL_STREAM", stream).env("NOTIFY_SOCKET", socket).spawn().unwrap();
     systemd.set_read_timeout(Some(Duration::from_secs(60))).unwrap();
+
     let receive = |beginning: &str| loop {
         let mut buffer = [0; 1024];
         let size = systemd.recv(&mut buffer).ok()?;
@@ -130,18 +141,17 @@ fn failed_reload_is_an_error_in_the_journal_and_the_status() {
         }
     };
     receive("READY=1");
+
     std::fs::write(&file, "pol: {}").unwrap();
     signal(exporter.id(), "HUP");
     let status = receive("STATUS=");
     end(&mut exporter);
-    assert!(
-        status.as_ref().is_some_and(|text| text.contains("reload has failed") && text.contains("pol")),
-        "{status:?}"
-    );
+
+    let status = status.expect("a status");
+    assert!(status.contains("reload has failed"), "{status:?}");
+    assert!(status.contains("pol"), "{status:?}");
+
     let log = std::fs::read_to_string(log).unwrap();
-    assert!(
-        log.starts_with("<6>ts=")
-            && log.lines().any(|it| it.starts_with("<3>") && it.contains("not reloaded")),
-        "{log}"
-    );
+    assert!(log.starts_with("<6>ts="), "{log}");
+    assert!(log.lines().any(|it| it.starts_with("<3>") && it.contains("not reloaded")), "{log}");
 }

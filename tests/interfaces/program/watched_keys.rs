@@ -45,7 +45,8 @@ fn names_stay_as_they_are_written_and_count_once() {
 #[test]
 fn names_past_the_limits_are_refused() {
     let numbered = |count| json!(Vec::from_iter((0..count).map(|number| format!("key:{number}"))));
-    assert!(load_keys(&numbered(1000)).is_ok() && load_keys(&json!(["x".repeat(255)])).is_ok());
+    assert!(load_keys(&numbered(1000)).is_ok());
+    assert!(load_keys(&json!(["x".repeat(255)])).is_ok());
 
     for (keys, message) in [
         (numbered(1001), "found 1001 keys, wanted at most 1000"),
@@ -125,6 +126,7 @@ fn access_names_the_configured_user_and_never_resets_the_default_one() {
 
     assert!(named.last().unwrap().ends_with("%R~jobs"));
     assert!(named.iter().all(|line| line.starts_with("ACL SETUSER watcher ")), "{named:#?}");
+    assert!(!unnamed.is_empty());
     for line in unnamed {
         assert_eq!(line.starts_with("ACL SETUSER default "), !line.contains("-@all"), "{line}");
     }
@@ -148,6 +150,7 @@ fn access_warns_before_it_resets_the_configured_user_and_prints_no_password() {
 
     assert!(named.lines().next().unwrap().contains("Caution: The commands with PASSWORD"), "{named}");
     for page in [in_seed, same] {
-        assert!(page.contains("may be a password") && !page.contains("hunter2"), "{page}");
+        assert!(page.contains("may be a password"), "{page}");
+        assert!(!page.contains("hunter2"), "{page}");
     }
 }

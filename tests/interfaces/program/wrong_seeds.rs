@@ -21,10 +21,13 @@ async fn assert_finding(seed: String, flags: &[(&str, &str)], wanted: &str) {
     let config = load(&Sources { seeds: vec![seed], flags: flags.collect(), ..Sources::default() }).unwrap();
     let mut poller =
         Poller::new(&config.clusters[0], config.poll, History::default(), PollerContext::default());
+
     let checked = CheckedPoll(poller.poll().await);
+
     assert_eq!(checked.firing(), ["view_incomplete"], "{wanted}");
     let summary = &checked.finding("view_incomplete").summary;
-    assert!(summary.contains(wanted) && !summary.contains("hunter2"), "{wanted}: {summary}");
+    assert!(summary.contains(wanted), "{wanted}: {summary}");
+    assert!(!summary.contains("hunter2"), "{wanted}: {summary}");
 }
 
 #[tokio::test]
@@ -61,12 +64,15 @@ async fn serve_only(listener: TcpListener, known: &[u8], reply: &[u8], keeps_ope
         if request.starts_with(known) {
             stream.write_all(reply).await.unwrap();
         }
-        open.extend(keeps_open.then_some(stream));
+        if keeps_open {
+            open.push(stream);
+        }
     }
 }
 
 #[tokio::test]
 async fn seed_without_reply_is_tested_for_its_protocol() {
+    // Each row: flags, the beginning of the requests that the server replies to, its reply, and the finding.
     for (flags, known, reply, wanted) in [
         (&[][..], "*1\r\n$4\r\nPING", "+PONG\r\n", "is a proxy"),
         (&[], "\x16\x03", "\x16\x03\x03\0\0", "is a TLS port"),
@@ -85,6 +91,7 @@ async fn seed_without_reply_is_tested_for_its_protocol() {
 async fn mistake_in_a_file_of_the_exporter_is_named() {
     let node = FakeNode::healthy().password("hunter2").spawn().await;
     let file = tempfile::NamedTempFile::new().unwrap();
+
     for (flag, text, wanted) in [
         ("--cluster.password-file", "hunter2 \n", "spaces at the end"),
         ("--cluster.password-file", "{\n\"redis://h\": \"hunter2\"\n}\n", "config from-redis-exporter"),
@@ -98,8 +105,11 @@ async fn mistake_in_a_file_of_the_exporter_is_named() {
 }
 
 fn fail_everywhere(error: &QueryError) -> Cluster {
-    let healthy = Cluster::healthy(3, 1);
-    healthy.names().iter().fold(healthy, |cluster, name| cluster.silent(name, error.clone()))
+    let mut cluster = Cluster::healthy(3, 1);
+    for name in cluster.names() {
+        cluster = cluster.silent(&name, error.clone());
+    }
+    cluster
 }
 
 #[test]
@@ -120,10 +130,13 @@ fn internal_addresses_are_one_finding_with_their_map() {
     let mut seed = Cluster::healthy(3, 1).replies().remove(1);
     seed.target = Target::Tcp(Address::new("127.0.0.1", 7002));
     replies.push(seed);
+
     let checked = Analyzer::new().replies(&replies);
+
     assert_eq!(checked.firing(), ["node_unreachable", "view_incomplete"]);
     let finding = checked.finding("node_unreachable");
     assert!(finding.summary.starts_with("Internal addresses: 5 nodes"), "{}", finding.summary);
+
     let pasted: serde_json::Value = serde_saphyr::from_str(&evidence(finding, "configuration")).unwrap();
     for n in 1..=6 {
         assert_eq!(pasted["address_map"][format!("10.0.0.{n}:6379")], format!("127.0.0.1:700{n}"));

@@ -33,6 +33,7 @@ impl Message {
         let body: Value = serde_json::from_str(body).unwrap();
         let read =
             |pointer: &str| body.pointer(pointer).and_then(Value::as_str).unwrap_or_default().to_owned();
+
         let (service, prefix, [title, text, level]) = match path.split('/').nth(1)? {
             "slack" => ("slack", "/attachments/0", ["title", "text", "color"]),
             "teams" => ("teams", "/attachments/0/content/body", ["0/text", "1/text", "0/color"]),
@@ -40,6 +41,7 @@ impl Message {
             _ if path.contains("/message") || path.contains("/description") => return None,
             _ => ("opsgenie", "", ["message", "description", "priority"]),
         };
+
         let [title, mut text, mut level] = [title, text, level].map(|key| read(&format!("{prefix}/{key}")));
         text.extend(["/links/0/href", "/links/1/href"].map(|link| format!("\n{}", read(link))));
         if read("/event_action") == "resolve" || path.contains("/close") {
@@ -74,14 +76,15 @@ impl Alertmanager {
         Self::start_with(program, services, |config| config)
     }
 
-    /// Starts it with a change to the configuration of `export`.
+    /// Starts Alertmanager with a change to the configuration of `export`.
     pub(super) fn start_with(
         program: &str,
         services: &'static [&'static str],
         change: fn(String) -> String,
     ) -> Self {
         let messages = Arc::<Mutex<BTreeMap<_, Vec<_>>>>::default();
-        let (by_http, by_mail) = (Arc::clone(&messages), Arc::clone(&messages));
+        let by_http = Arc::clone(&messages);
+        let by_mail = Arc::clone(&messages);
         let mock = start_webhook(move |path, body| {
             let Some((service, message)) = Message::from_request(path, body) else { return };
             by_http.lock().unwrap().entry(service).or_default().push(message);
@@ -89,11 +92,13 @@ impl Alertmanager {
         let smtp = start_mail_server(move |mail| {
             by_mail.lock().unwrap().entry("email").or_default().push(Message::from_mail(mail));
         });
+
         let dir = tempfile::tempdir().unwrap();
         let flags =
             format!("out --receiver {} --email-to a@example.com --smtp-server {smtp}", services.join(","));
         let (code, printed) = export(dir.path(), &flags);
         assert_eq!(code, 0, "{printed}");
+
         for line in printed.lines().filter(|line| line.starts_with("To do: write ")) {
             let path = line.rsplit(' ').next().unwrap();
             let (service, kind) = path.rsplit('/').next().unwrap().split_once('.').unwrap();
@@ -101,6 +106,7 @@ impl Alertmanager {
             let end = if line.contains("without a line end") { "" } else { "\n" };
             fs::write(path, secret + end).unwrap();
         }
+
         let file = dir.path().join("out/alertmanager.yml");
         let without_waiting = change(fs::read_to_string(&file).unwrap()).lines().map(shorten_wait).join("\n");
         let urls = json!({
@@ -124,7 +130,8 @@ impl Alertmanager {
 
     /// Posts alerts, and returns the message of each service about them.
     pub(super) fn send(&self, alerts: &[Value]) -> BTreeMap<&'static str, Message> {
-        let (url, body) = (format!("http://{}/api/v2/alerts", self.address), json!(alerts).to_string());
+        let url = format!("http://{}/api/v2/alerts", self.address);
+        let body = json!(alerts).to_string();
         run("curl", &["-sSf", "--retry", "5", &url, "-H", "Content-Type: application/json", "-d", &body]);
         self.await_messages()
     }
@@ -134,6 +141,7 @@ impl Alertmanager {
         await_that("each service has a message", || {
             self.messages.lock().unwrap().len() == self.services.len()
         });
+
         let messages = std::mem::take(&mut *self.messages.lock().unwrap());
         messages.into_iter().map(|(service, all)| (service, all.into_iter().exactly_one().unwrap())).collect()
     }

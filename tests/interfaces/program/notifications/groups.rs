@@ -40,7 +40,9 @@ fn full_memory_is_one_incident_in_either_order_and_other_refusals_are_another() 
         alert["labels"]["related_check"] = json!("memory_exhaustion");
         alert
     };
+
     let first = find_incident(refuse_writes("s1"));
+
     assert_eq!(find_incident(in_shard("MemoryExhaustion", "P1", "s2")), first);
     assert_eq!(find_incident(refuse_writes("s2")), first);
     assert_ne!(find_incident(in_shard("CommandsRefused", "P1", "s3")), first);
@@ -51,8 +53,10 @@ fn end_of_an_alert_that_was_never_sent_is_in_no_message_of_another_check() {
     let Some(alertmanager) = start(&SERVICES[..1], |config| config) else { return };
     let sent = in_shard("NodeFailed", "P2", "s1");
     alertmanager.send(std::slice::from_ref(&sent));
+
     let ended = [in_shard("ReplicasMissing", "P2", "s1"), sent].map(resolve);
     let message = &alertmanager.send(&ended)["slack"];
+
     assert_eq!(message.title, format!("Resolved: P2 {CLUSTER}: NodeFailed in s1."));
     assert!(!message.text.contains("ReplicasMissing"), "{message:#?}");
 }
@@ -65,7 +69,9 @@ fn end_of_an_alert_that_was_never_sent_is_no_title_of_its_group() {
     {
         let sent = in_shard("NodeFailed", "P2", shard);
         alertmanager.send(std::slice::from_ref(&sent));
+
         let message = &alertmanager.send(&[in_shard(unsent, "P2", "s1"), sent].map(resolve))["slack"];
+
         assert_eq!(message.title, format!("Resolved: P2 {CLUSTER}: {title} (and 1 more)"));
         assert!(message.text.contains(&format!("NodeFailed in {shard}.")), "{message:#?}");
     }
@@ -82,6 +88,7 @@ fn environments_neither_inhibit_each_other_nor_share_an_incident() {
             assert_eq!(message.title, format!("P1 {CLUSTER} ({environment}): {name} in s1."));
             message.incident.clone()
         };
+
         find_incident("ClusterUnreachable", "staging");
         assert_ne!(find_incident("SlotsUncovered", "production"), find_incident("SlotsUncovered", "test"));
     }
@@ -97,14 +104,12 @@ fn message_about_full_memory_begins_with_the_refused_commands() {
         alert
     });
     alerts[1]["labels"]["related_check"] = json!("memory_exhaustion");
+
     let message = &alertmanager.send(&alerts)["slack"];
+
     assert_eq!(message.title, format!("P1 {CLUSTER}: CommandsRefused in s1. (and 1 more)"));
-    assert!(
-        message.text.starts_with(&format!(
-            "First: Free memory.\nAlso firing in {CLUSTER}: MemoryExhaustion in s1.\n"
-        )),
-        "{message:#?}"
-    );
+    let beginning = format!("First: Free memory.\nAlso firing in {CLUSTER}: MemoryExhaustion in s1.\n");
+    assert!(message.text.starts_with(&beginning), "{message:#?}");
 }
 
 #[test]
@@ -124,8 +129,9 @@ fn title_is_that_of_the_worst_alert_and_no_headline_is_repeated() {
             assert_eq!(message.title, format!("P2 {CLUSTER}: Bad. (and 4 more)"));
 
             let plain = message.text.split("text/html").next().unwrap().replace(&message.title, "");
-            let counts = ["Bad.", "Mild.", "Medium.", "In shard 2."].map(|it| plain.matches(it).count());
-            assert_eq!(counts, [0, 1, 1, 1], "{message:#?}");
+            for (part, count) in [("Bad.", 0), ("Mild.", 1), ("Medium.", 1), ("In shard 2.", 1)] {
+                assert_eq!(plain.matches(part).count(), count, "{part}: {message:#?}");
+            }
         }
     }
 }
@@ -135,6 +141,7 @@ fn message_links_to_the_dashboard() {
     let url = "http://grafana.example/d/rediscluster-cluster?var-redis_cluster=a%20b";
     let mut alert = in_shard("NodeFailed", "P2", "s1");
     alert["annotations"]["dashboard_url"] = json!(url);
+
     for alertmanager in start_alertmanagers() {
         for message in alertmanager.send(std::slice::from_ref(&alert)).into_values() {
             assert!(message.text.contains(url), "{message:#?}");

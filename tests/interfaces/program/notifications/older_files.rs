@@ -8,11 +8,8 @@ use super::{SERVICES, find_alert, unescape};
 use crate::common::simulated_cluster::Cluster;
 
 fn find_split_brain() -> (Value, String) {
-    find_alert(
-        &Cluster::healthy(3, 1).split(&["m1"]).claims("r1", 0..=5460),
-        "split_brain",
-        "exporter.example",
-    )
+    let split = Cluster::healthy(3, 1).split(&["m1"]).claims("r1", 0..=5460);
+    find_alert(&split, "split_brain", "exporter.example")
 }
 
 fn assert_command_until_the_end(alertmanager: &Alertmanager, alert: Value, command: &str) {
@@ -20,6 +17,7 @@ fn assert_command_until_the_end(alertmanager: &Alertmanager, alert: Value, comma
         assert!(message.title.contains("Split brain"), "{message:#?}");
         assert!(unescape(service, &message).contains(&format!("`{command}`")), "{message:#?}");
     }
+
     for message in alertmanager.send(&[resolve(alert)]).into_values() {
         assert!(!message.text.contains('`'), "{message:#?}");
     }
@@ -29,10 +27,9 @@ fn assert_command_until_the_end(alertmanager: &Alertmanager, alert: Value, comma
 fn templates_print_the_description_of_older_rules() {
     let Some(alertmanager) = start(&SERVICES, |config| config) else { return };
     let (mut alert, command) = find_split_brain();
-    alert["annotations"]
-        .as_object_mut()
-        .unwrap()
-        .retain(|name, _| !["headline", "finding", "first_step"].contains(&&**name));
+    let annotations = alert["annotations"].as_object_mut().unwrap();
+    annotations.retain(|name, _| !["headline", "finding", "first_step"].contains(&&**name));
+
     assert_command_until_the_end(&alertmanager, alert, &command);
 }
 
