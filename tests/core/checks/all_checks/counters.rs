@@ -13,22 +13,17 @@ fn with_syncs(count: u64) -> Cluster {
 /// The first primary has redirected 2000 commands in each second up to this poll.
 fn with_redirects(poll: u64) -> Cluster {
     let count = poll * 10_000;
-    healthy().info("m1", "errorstat_MOVED", &format!("count={count}")).info(
-        "m1",
-        "total_error_replies",
-        &count.to_string(),
-    )
+    let cluster = healthy().info("m1", "errorstat_MOVED", &format!("count={count}"));
+    cluster.info("m1", "total_error_replies", &count.to_string())
 }
 
 #[test]
 fn full_syncs_count_although_their_primary_misses_a_poll_before_each() {
     let polls = (1..=5).flat_map(|count| [with_syncs(count).hang("m1"), with_syncs(count)]);
     let checked = poll_all(&Vec::from_iter(polls));
-    assert!(
-        checked.finding("resync_loop").summary.starts_with("4 full syncs"),
-        "{:?}",
-        checked.finding("resync_loop")
-    );
+
+    let finding = checked.finding("resync_loop");
+    assert!(finding.summary.starts_with("4 full syncs"), "{finding:?}");
 }
 
 #[test]
@@ -36,7 +31,9 @@ fn full_syncs_count_although_the_counters_are_reset_before_each() {
     // The node processes fewer commands after each reset, and the counter of full syncs is 1 in every poll.
     let polls = (0..5)
         .map(|poll| with_syncs(1).info("m1", "total_commands_processed", &(900 - poll * 100).to_string()));
-    assert!(poll_all(&Vec::from_iter(polls)).finding("resync_loop").summary.starts_with("4 full syncs"));
+    let checked = poll_all(&Vec::from_iter(polls));
+
+    assert!(checked.finding("resync_loop").summary.starts_with("4 full syncs"));
 }
 
 #[test]
@@ -50,6 +47,7 @@ fn counter_of_a_new_process_is_not_compared_with_that_of_the_old_one() {
 fn rate_of_the_last_minute_goes_on_after_a_missed_poll() {
     let mut polls = Vec::from_iter((0..4).map(with_redirects));
     polls.extend([with_redirects(4).hang("m1"), with_redirects(5)]);
+
     assert!(poll_all(&polls).finding("redirect_storm").summary.starts_with("2000 redirects/s"));
 }
 
@@ -57,6 +55,7 @@ fn rate_of_the_last_minute_goes_on_after_a_missed_poll() {
 fn rate_of_the_last_minute_is_unknown_for_one_poll_after_a_reset() {
     let mut polls = Vec::from_iter([7, 8, 9, 1].map(with_redirects));
     assert!(poll_all(&polls).unknown("redirect_storm").contains("has reset its counters"));
+
     polls.push(with_redirects(2));
     assert!(poll_all(&polls).finding("redirect_storm").summary.starts_with("2000 redirects/s"));
 }
@@ -65,17 +64,16 @@ fn rate_of_the_last_minute_is_unknown_for_one_poll_after_a_reset() {
 fn rate_since_the_last_reply_covers_the_missed_polls() {
     let refused = |poll: u64| healthy().info("m1", "errorstat_OOM", &format!("count={}", poll * 500));
     let checked = poll_all(&[refused(1), refused(2).hang("m1"), refused(3)]);
-    assert!(
-        checked.finding("commands_refused").summary.contains("100"),
-        "{:?}",
-        checked.finding("commands_refused")
-    );
+
+    let finding = checked.finding("commands_refused");
+    assert!(finding.summary.contains("100"), "{finding:?}");
 }
 
 #[test]
 fn errors_before_a_long_silence_are_not_reported_as_new() {
     let refused = |count: u64| healthy().info("m1", "errorstat_OOM", &format!("count={count}"));
     let polls = [vec![refused(0)], vec![refused(0).hang("m1"); 15], vec![refused(50_000)]].concat();
+
     assert!(poll_all(&polls).unknown("commands_refused").contains("cannot be compared"));
 }
 
@@ -88,6 +86,7 @@ fn resets_and_missed_polls_of_a_node_without_a_problem_make_no_check_unknown() {
         let codes = checked.0.check_results.iter().map(|result| result.check.code);
         Vec::from_iter(codes.filter(|code| !checked.unknown(code).is_empty()))
     };
+
     let usual = list_unknown([commands("900"), commands("900")]);
     assert_eq!(list_unknown([commands("900"), commands("5")]), usual);
     assert_eq!(list_unknown([commands("900").hang("r2"), commands("900")]), usual);
@@ -100,6 +99,7 @@ fn reset_does_not_hide_the_progress_of_a_full_sync() {
         let cluster = cluster.info("r1", "keyspace_hits", "0").info("r1", "keyspace_misses", "0");
         cluster.info("r1", "master_sync_read_bytes", bytes).info("r1", "total_commands_processed", commands)
     };
+
     let poll_after_reset = |bytes: [&str; 3]| {
         let mut polls = vec![syncing("500", "895"), syncing("1000", "900")];
         polls.extend([syncing(bytes[0], "5"), syncing(bytes[1], "10"), syncing(bytes[2], "15")]);
@@ -112,14 +112,17 @@ fn reset_does_not_hide_the_progress_of_a_full_sync() {
 
 #[test]
 fn migration_that_is_started_again_is_new_although_another_node_is_silent() {
-    let (closed, mut sequence) = (healthy().hide("r3"), PollSequence::default());
+    let closed = healthy().hide("r3");
+    let mut sequence = PollSequence::default();
     let open = closed.clone().open_slot(300, "m1", "m2");
     let mut poll = |minute: u64, cluster| {
         sequence.poll_at(START.plus(Duration::from_secs(60 * minute)), cluster, |_, _| ())
     };
+
     for (minute, cluster) in [(0, &closed), (1, &open), (4, &open), (5, &closed)] {
         poll(minute, cluster);
     }
+
     assert!(poll(7, &open).is_clear("migration_slow"));
 }
 
@@ -130,7 +133,9 @@ fn reply_before_one_missed_poll_is_kept_whatever_the_interval_is() {
     let mut poll = |minute: u64, cluster| {
         sequence.poll_at(START.plus(Duration::from_secs(60 * minute)), &cluster, |_, _| ())
     };
+
     poll(0, refused(0));
     poll(5, refused(0).hang("m1"));
+
     assert!(poll(10, refused(60_000)).finding("commands_refused").summary.contains("100.0/s OOM"));
 }

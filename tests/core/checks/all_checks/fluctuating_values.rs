@@ -45,11 +45,13 @@ fn is_open(checked: &CheckedPoll, code: &str) -> bool {
 
 /// Polls for 200 seconds, with a peak in this share of the polls. Returns how often the finding has opened or closed.
 fn count_changes(timeline: &mut Timeline, (code, peak): (&str, Peak), share: f64) -> usize {
-    let (mut noise, mut states) = (Noise(5), vec![false]);
+    let mut noise = Noise(5);
+    let mut states = vec![false];
     for _ in 0..40 {
         let cluster = if noise.draw() < share { peak(calm()) } else { calm() };
         states.push(is_open(&timeline.poll(&cluster, 1), code));
     }
+
     states.dedup();
     states.len() - 1
 }
@@ -78,21 +80,27 @@ fn lasting_problem_opens_after_six_polls_and_closes_at_once() {
 
 #[test]
 fn confirmation_does_not_delay_the_alert() {
-    let ((code, peak), mut timeline) = (GAUGES[0], start());
+    let (code, peak) = GAUGES[0];
+    let mut timeline = start();
+
     assert_ne!(timeline.poll(&peak(calm()), 12).is_due(code), Some(true));
     assert_eq!(timeline.poll(&peak(calm()), 1).is_due(code), Some(true));
 }
 
 #[test]
 fn finding_is_open_whenever_its_alert_becomes_due() {
-    let ((code, peak), mut timeline) = (GAUGES[0], start());
+    let (code, peak) = GAUGES[0];
+    let mut timeline = start();
+
     for _ in 0..10 {
         let checked = timeline.poll(&peak(calm()), 5);
         if checked.is_due(code) == Some(true) {
-            return assert!(is_open(&checked, code));
+            assert!(is_open(&checked, code));
+            return;
         }
         timeline.poll(&calm(), 1);
     }
+
     panic!("no alert");
 }
 
@@ -100,6 +108,7 @@ fn finding_is_open_whenever_its_alert_becomes_due() {
 fn two_polls_report_only_what_both_show() {
     let later = |cluster: Cluster| cluster.later(std::time::Duration::from_secs(5));
     let (code, peak) = GAUGES[1];
+
     assert!(is_open(&analyze_second(&peak(calm()), &later(peak(calm()))), code));
     assert!(!is_open(&analyze_second(&calm(), &later(peak(calm()))), code));
 }
@@ -108,11 +117,13 @@ fn two_polls_report_only_what_both_show() {
 fn p1_opens_at_once_and_stays_open_while_it_returns() {
     let full: (&str, Peak) = ("memory_exhaustion", |it| it.info("m1", "used_memory", "810000000"));
     assert!(is_open(&start().poll(&full.1(calm()), 1), full.0));
+
     let mut timeline = start();
     assert!(count_changes(&mut timeline, full, 0.5) <= 3);
     assert!(timeline.poll(&calm(), 13).is_clear(full.0));
 
-    let ((code, peak), mut timeline) = (GAUGES[0], start());
+    let (code, peak) = GAUGES[0];
+    let mut timeline = start();
     timeline.analyzer.setup.overrides.entry(code.to_owned()).or_default().severity = Some(Severity::P1);
     assert!(is_open(&timeline.poll(&peak(calm()), 1), code));
 }
@@ -147,6 +158,7 @@ fn burst_opens_no_finding_about_a_rate_and_a_lasting_rate_does() {
         timeline.poll(&burst(0), 15);
         (code, (1..=30).filter(|poll| is_open(&timeline.poll(&burst(polls.min(*poll)), 1), code)).count())
     };
+
     assert_eq!(RATES.map(|rate| count_open_polls(rate, 3)), RATES.map(|(code, _)| (code, 0)));
     assert_eq!(RATES.map(|rate| count_open_polls(rate, 30)), RATES.map(|(code, _)| (code, 25)));
 }
@@ -155,26 +167,38 @@ fn burst_opens_no_finding_about_a_rate_and_a_lasting_rate_does() {
 fn finding_stays_open_when_more_nodes_get_its_problem() {
     let written = |polls: u64, shards: &[[&str; 2]]| {
         let offset = 900_000_000 + polls * 5_000_000;
-        shards.as_flattened().iter().fold(calm(), |cluster, name| cluster.offset(name, offset))
+        let mut cluster = calm();
+        for name in shards.as_flattened() {
+            cluster = cluster.offset(name, offset);
+        }
+        cluster
     };
+
     let mut timeline = Timeline::new();
     let idle = written(0, &[["m1", "r1"], ["m2", "r2"]]);
     timeline.poll(&idle, 15);
-    let (mut counts, first) = (Vec::new(), [["m1", "r1"]]);
+
+    let mut counts = Vec::new();
+    let first = [["m1", "r1"]];
     for poll in 1..=30_u64 {
         let second = 900_000_000 + poll.saturating_sub(20) * 5_000_000;
         let checked = timeline.poll(&written(poll, &first).offset("m2", second).offset("r2", second), 1);
         counts.push(checked.findings("config_risky").first().map_or(0, |it| it.subject.nodes.len()));
     }
+
     counts.dedup();
     assert_eq!(counts, [0, 1, 2]);
 }
 
 #[test]
 fn finding_that_joins_two_earlier_ones_is_listed_once() {
-    let (mut timeline, mut offset, mut counts) = (Timeline::new(), 900_000_000, Vec::new());
+    let mut timeline = Timeline::new();
+    let mut offset = 900_000_000;
+    let mut counts = Vec::new();
+    // The nodes with a small backlog, and the number of polls.
     let phases: [(&[&str], usize); 6] =
         [(&[], 15), (&["m2"], 7), (&[], 1), (&["m2"], 1), (&["m1"], 7), (&["m1", "m2"], 1)];
+
     for (risky, polls) in phases {
         for _ in 0..polls {
             offset += 5_000_000;
@@ -183,9 +207,11 @@ fn finding_that_joins_two_earlier_ones_is_listed_once() {
                 let size = if risky.contains(&name) { "1048576" } else { "100000000" };
                 cluster = cluster.offset(name, offset).setting(name, "repl-backlog-size", size);
             }
+
             counts.push(timeline.poll(&cluster, 1).findings("config_risky").len());
         }
     }
+
     counts.dedup();
     assert_eq!(counts, [0, 1, 0, 1, 2, 1]);
 }
@@ -199,6 +225,7 @@ fn two_polls_report_a_rate() {
         }
         cluster
     };
+
     let checked = analyze_second(&served(0), &served(10_000).later(std::time::Duration::from_secs(5)));
     assert!(is_open(&checked, "load_imbalanced"));
 }
@@ -212,8 +239,10 @@ fn main_thread_that_is_busy_for_twenty_seconds_is_not_saturated() {
             let cluster = calm().info("m1", "used_cpu_user_main_thread", &format!("{seconds}.0"));
             is_open(&timeline.poll(&cluster, 1), "node_saturated")
         };
+
         (0..30).filter(|poll| is_saturated(*poll)).count()
     };
+
     assert_eq!(count_open_polls(4), 0);
     assert!(count_open_polls(30) >= 10);
 }
@@ -222,9 +251,11 @@ fn main_thread_that_is_busy_for_twenty_seconds_is_not_saturated() {
 fn finding_stays_confirmed_across_a_worse_poll() {
     let near = GAUGES[2].1(calm());
     let rejecting = near.clone().info("m1", "rejected_connections", "5");
+
     for polls_before in [1, 7] {
         let mut timeline = start();
         timeline.poll(&near, polls_before);
+
         // The second poll has no new rejections.
         assert!(is_open(&timeline.poll(&rejecting, 2), "clients_near_limit"), "{polls_before}");
     }
@@ -232,8 +263,11 @@ fn finding_stays_confirmed_across_a_worse_poll() {
 
 #[test]
 fn nodes_of_a_finding_stay_the_same_while_a_rate_is_at_its_limit() {
-    let (mut timeline, mut noise, mut second, mut counts) =
-        (Timeline::new(), Noise(3), 900_000_000, Vec::new());
+    let mut timeline = Timeline::new();
+    let mut noise = Noise(3);
+    let mut second = 900_000_000;
+    let mut counts = Vec::new();
+
     for poll in 0..100_u64 {
         // A minute of these writes fills the backlog of 1 MB.
         second += 77_400 + (noise.draw() * 20_000.0) as u64;
@@ -241,10 +275,13 @@ fn nodes_of_a_finding_stay_the_same_while_a_rate_is_at_its_limit() {
         let cluster =
             calm().offset("m1", first).offset("r1", first).offset("m2", second).offset("r2", second);
         let cluster = cluster.setting("m2", "repl-backlog-size", "1048576");
-        counts.extend(
-            timeline.poll(&cluster, 1).findings("config_risky").first().map(|it| it.subject.nodes.len()),
-        );
+
+        let checked = timeline.poll(&cluster, 1);
+        if let Some(finding) = checked.findings("config_risky").first() {
+            counts.push(finding.subject.nodes.len());
+        }
     }
+
     counts.dedup();
     assert_eq!(counts.len(), 1, "{counts:?}");
 }

@@ -25,6 +25,7 @@ fn plural_is_found_only_after_the_number_one() {
     {
         assert!(has_plural_after_one(wrong), "{wrong}");
     }
+
     for right in [
         "1 node replies",
         "1 of 3 nodes",
@@ -49,10 +50,9 @@ fn page_with_a_plural_after_one_is_rejected() {
 #[test]
 fn one_node_with_a_wrong_endpoint_type_is_singular() {
     let cluster = Cluster::healthy(3, 1).setting("m1", "cluster-preferred-endpoint-type", "hostname");
-    assert_page_contains(
-        &analyze_second(&cluster, &cluster),
-        "1 node has an unusable cluster-preferred-endpoint-type",
-    );
+    let checked = analyze_second(&cluster, &cluster);
+
+    assert_page_contains(&checked, "1 node has an unusable cluster-preferred-endpoint-type");
 }
 
 #[test]
@@ -61,7 +61,9 @@ fn one_folded_finding_is_singular() {
     for name in ["m1", "m2", "m3", "r1"] {
         cluster = cluster.info(name, "used_memory_vm_total", "90000000");
     }
+
     let checked = analyze(&cluster);
+
     assert_eq!(checked.findings("lua_memory_high").len(), 4);
     assert_page_contains(&checked, "1 more finding");
 }
@@ -76,6 +78,7 @@ fn last_key_of_a_migration_is_singular() {
 fn only_cluster_on_the_start_page_is_singular() {
     let checked = analyze(&Cluster::healthy(3, 1).unassign(0..=99));
     let page = Page::read(&render_start_page(&[to_status(&checked)], false));
+
     let heading = &page.one("h1").text;
     assert!(heading.ends_with("1 of 1 cluster needs attention"), "{heading}");
 }
@@ -84,6 +87,8 @@ fn only_cluster_on_the_start_page_is_singular() {
 fn restart_plan_for_one_node_is_singular() {
     let checked = analyze(&Cluster::healthy(3, 1));
     let replica = checked.0.view.members.iter().position(|member| member.slots.is_empty()).unwrap();
+
     let text = restart_plan::render_text("c", &plan_restart(&checked.0, &[replica]));
+
     assert!(text.starts_with("c: 1 node can be restarted, in 1 step\n"), "{text}");
 }

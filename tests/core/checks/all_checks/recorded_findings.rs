@@ -93,22 +93,28 @@ fn poll_twice(state: &State) -> [CheckedPoll; 2] {
 #[test]
 fn recorded_states_have_the_expected_findings() {
     let expected: BTreeMap<&str, &str> = EXPECTED_FINDINGS.into_iter().collect();
-    let (mut recorded, mut seen, mut unexpected) = (BTreeSet::new(), BTreeSet::new(), Vec::new());
+    let mut recorded = BTreeSet::new();
+    let mut seen = BTreeSet::new();
+    let mut unexpected = Vec::new();
+
     for state in captures::states().iter().filter(|state| !is_transient(state)) {
-        let codes = expected.get_key_value(&*state.name);
-        let codes: Vec<&str> = codes.map_or("", |(_, codes)| codes).split_whitespace().collect();
+        let codes: Vec<&str> = expected.get(&*state.name).copied().unwrap_or("").split_whitespace().collect();
         recorded.insert(state.name.clone());
+
         let [_, checked] = poll_twice(state);
         let firing = checked.firing();
-        let may = |code: &str| codes.iter().any(|known| known.trim_end_matches('?') == code);
         seen.extend(firing.iter().map(|code| (state.name.clone(), (*code).to_owned())));
-        if !firing.iter().all(|code| may(code))
-            || !codes.iter().all(|code| code.ends_with('?') || firing.contains(code))
-        {
+
+        let may_fire = |code: &str| codes.iter().any(|known| known.trim_end_matches('?') == code);
+        let has_extra_code = !firing.iter().all(|code| may_fire(code));
+        let lacks_code = codes.iter().any(|code| !code.ends_with('?') && !firing.contains(code));
+        if has_extra_code || lacks_code {
             unexpected.push(format!("{state}: {}", firing.join(" ")));
         }
     }
+
     assert!(unexpected.is_empty(), "unexpected findings:\n{}", unexpected.join("\n"));
+
     for (name, codes) in EXPECTED_FINDINGS {
         assert!(recorded.contains(name), "{name} was not recorded");
         for code in codes.split_whitespace().map(|code| code.trim_end_matches('?')) {
@@ -126,5 +132,6 @@ fn healthy_states_have_no_finding_in_any_version() {
         }
         versions.insert(state.server);
     }
+
     assert!(versions.len() > 5, "{versions:?}");
 }

@@ -23,7 +23,7 @@ fn started(cluster: Cluster, name: &str, life: u64, age: u64) -> Cluster {
     cluster.info(name, "uptime_in_seconds", &age.to_string())
 }
 
-/// Changes a node whose process has run for so many seconds, and ends in so many.
+/// Changes a node. The two numbers are the seconds since the start of its process, and the seconds until its end.
 type Behaviour = fn(Cluster, &str, u64, u64) -> Cluster;
 
 fn is_steady(cluster: Cluster, _: &str, _: u64, _: u64) -> Cluster {
@@ -35,17 +35,21 @@ fn grows(cluster: Cluster, name: &str, age: u64, _: u64) -> Cluster {
     cluster.info(name, "used_memory_rss", &memory.to_string()).info(name, "maxmemory", "0")
 }
 
-/// A node that ends so many times, and is `down` for some seconds each time. A primary then refuses commands for two more.
+/// The cluster at `second`, with a node whose process ends `times` times and stays away for `down` seconds each time.
+/// A primary then refuses commands for two more seconds.
 fn restart_repeatedly(name: &str, times: u64, down: u64, behave: Behaviour, second: u64) -> Cluster {
     let life = (second / PERIOD).min(times);
     let since_end = second - life * PERIOD;
-    let Some(age) = since_end.checked_sub(if life == 0 { 0 } else { down }) else {
+    let downtime = if life == 0 { 0 } else { down };
+    let Some(age) = since_end.checked_sub(downtime) else {
         return healthy().kill(name);
     };
+
     let mut cluster = started(healthy(), name, life, age);
     if life > 0 && age < 2 && name.starts_with('m') {
         cluster = cluster.cluster_info(name, "cluster_state", "fail");
     }
+
     if life < times { behave(cluster, name, age, PERIOD - since_end) } else { cluster }
 }
 
@@ -70,10 +74,14 @@ fn restart_is_an_event_with_the_last_memory_and_sends_no_alert() {
     for (name, down) in [("m1", 1), ("m1", 7), ("r1", 1)] {
         let (runs, alerts) =
             poll_at_every_offset(65, |second| restart_repeatedly(name, 1, down, grows, second));
-        assert_eq!((runs[0].firing(), Vec::from_iter(alerts)), (vec![], vec![]));
+
+        assert_eq!(runs[0].firing(), [""; 0]);
+        assert_eq!(Vec::from_iter(alerts), [""; 0]);
+
         let [event] = &list_restarts(&runs[0])[..] else { panic!("{name} has not one restart") };
         assert_eq!(event["node"], healthy().address(name).to_string());
-        assert_eq!([&event["memory_bytes"], &event["uptime_seconds"]], [380_000_000, 40]);
+        assert_eq!(event["memory_bytes"], 380_000_000);
+        assert_eq!(event["uptime_seconds"], 40);
         assert_eq!(event["sign"], "memory_grew");
     }
 }
@@ -89,6 +97,7 @@ fn gaps_name_their_restarts_and_the_probable_cause() {
         if left <= 2 { cluster.hang(name) } else { grows(cluster, name, age, left) }
     };
     let memory = ("restarts_for_lack_of_memory", " after its memory had grown.");
+
     for (behave, down, (situation, cause)) in [
         (grows as Behaviour, 1, memory),
         (ends_slowly, 4, memory),
@@ -103,6 +112,7 @@ fn gaps_name_their_restarts_and_the_probable_cause() {
 
 #[test]
 fn growth_and_forks_far_from_any_limit_are_no_sign() {
+    // The memory before the restart and maxmemory, both in MB, and whether the event names a sign.
     for (megabytes, maxmemory, has_sign) in
         [(32, 1000, false), (32, 0, false), (900, 8000, false), (32, 40, true)]
     {
@@ -110,9 +120,11 @@ fn growth_and_forks_far_from_any_limit_are_no_sign() {
             let cluster = healthy().info("m1", "used_memory_rss", &format!("{megabytes}000000"));
             cluster.info("m1", "maxmemory", &format!("{maxmemory}000000"))
         };
+
         let mut timeline = Timeline::new();
         timeline.poll(&using(12), 3);
         timeline.poll(&using(megabytes).info("m1", "rdb_bgsave_in_progress", "1"), 1);
+
         let checked = timeline.poll(&started(using(12), "m1", 1, 2), 1);
         assert_eq!(list_restarts(&checked)[0]["sign"].is_string(), has_sign, "{megabytes} of {maxmemory}");
     }
@@ -124,6 +136,7 @@ fn steps_ask_for_maxmemory_only_where_it_is_missing() {
         let (runs, _) = poll_at_every_offset(135, |second| restart_repeatedly("m1", 3, 1, behave, second));
         runs[0].shown_steps("slots_flapping").iter().any(|step| step.starts_with("Add `maxmemory`"))
     };
+
     assert!(asks(grows));
     assert!(!asks(|cluster, name, _, _| cluster.info(name, "total_system_memory", "250000000")));
 }
@@ -136,13 +149,16 @@ fn most_frequent_reason_of_the_gaps_decides_if_few_are_restarts() {
         timeline.poll(&healthy(), 1);
         timeline.poll(&healthy().busy("m1"), 1);
     }
+
     timeline.poll(&healthy(), 1);
     timeline.poll(&after, 1);
     timeline.poll(&after.clone().cluster_info("m1", "cluster_state", "fail"), 1);
     let checked = timeline.poll(&after, 1);
+
     let finding = checked.finding("slots_flapping");
     let end = format!(". In 3 of them, {M1} was blocked. Lately, {M1} restarted.");
-    assert!(finding.summary.starts_with("5 gaps") && finding.summary.ends_with(&end), "{}", finding.summary);
+    assert!(finding.summary.starts_with("5 gaps"), "{}", finding.summary);
+    assert!(finding.summary.ends_with(&end), "{}", finding.summary);
     assert_eq!(finding.situation, "owner_is_blocked");
 }
 
@@ -163,6 +179,7 @@ fn failover_names_the_restart_of_the_old_primary() {
     let words = format!("{M1} restarted after its memory had grown");
     assert_diagnosis(&runs, "failover_happened", "restarts_for_lack_of_memory", &words);
     assert_eq!(evidence(runs[0].finding("failover_happened"), "memory_before_restart"), "380.0 MB");
+
     let moved = |cluster: Cluster| cluster.at("m1", &Address::new("10.0.0.99", 6379));
     let (runs, _) = poll_at_every_offset(85, |second| fail_over(second, moved));
     assert_diagnosis(&runs, "failover_happened", "restarts_with_host_or_pod", "restarted at a new address");
@@ -187,6 +204,7 @@ fn restart_in_turn(second: u64, is_handover: bool) -> Cluster {
         11..13 => return before.kill("r1"),
         _ => started(before, "r1", 1, second - 13),
     };
+
     if second >= 22 {
         let calls = "calls=1,usec=9,rejected_calls=0,failed_calls=0";
         cluster = cluster.promote("r1").info("r1", "cmdstat_cluster|failover", calls);
@@ -196,6 +214,7 @@ fn restart_in_turn(second: u64, is_handover: bool) -> Cluster {
             &u8::from(is_handover).to_string(),
         );
     }
+
     match second {
         ..14 => cluster,
         14..23 => cluster.info("m1", "sync_full", "9"),
@@ -207,8 +226,11 @@ fn restart_in_turn(second: u64, is_handover: bool) -> Cluster {
 #[test]
 fn rolling_restart_with_a_handover_notifies_nobody() {
     let (runs, alerts) = poll_at_every_offset(50, |second| restart_in_turn(second, true));
-    assert_eq!((runs[0].firing(), Vec::from_iter(alerts)), (vec!["failover_happened"], vec![]));
-    assert_eq!((list_restarts(&runs[0]).len(), runs[0].0.history.service.gaps.len()), (2, 0));
+
+    assert_eq!(runs[0].firing(), vec!["failover_happened"]);
+    assert_eq!(Vec::from_iter(alerts), [""; 0]);
+    assert_eq!(list_restarts(&runs[0]).len(), 2);
+    assert_eq!(runs[0].0.history.service.gaps.len(), 0);
 }
 
 #[test]
@@ -224,17 +246,19 @@ fn full_syncs_name_the_restarts_of_a_replica() {
         let syncs = (second.saturating_sub(2) / PERIOD).to_string();
         restart_repeatedly("r1", 4, 2, loads, second).info("m1", "sync_full", &syncs)
     });
+
     let words = "10.0.0.4:6379 restarted 4 times while loading data";
     assert_diagnosis(&runs, "resync_loop", "restarts_while_loading", words);
 }
 
 #[test]
 fn full_syncs_name_the_restarts_of_a_primary() {
-    // Its replica syncs a second after each start, which is often before the first poll of the new process.
+    // The replica syncs a second after each start of the primary, which is often before the first poll of the new process.
     let (runs, _) = poll_at_every_offset(180, |second| {
         let syncs = u8::from(second < PERIOD || second % PERIOD >= 2).to_string();
         restart_repeatedly("m1", 4, 1, grows, second).info("m1", "sync_full", &syncs)
     });
+
     assert_diagnosis(&runs, "resync_loop", "restarts_for_lack_of_memory", &format!("{M1} restarted 4 times"));
 }
 
@@ -248,6 +272,7 @@ fn one_restart_of_a_primary_explains_the_full_syncs_of_all_its_replicas() {
             _ => started(cluster, "m1", 1, second - 11).info("m1", "sync_full", "3"),
         }
     });
+
     assert_eq!(Vec::from_iter(alerts), [""; 0]);
 }
 
@@ -260,50 +285,51 @@ fn owner_that_never_finishes_loading_is_not_waited_for() {
                 .loading("m1"),
         }
     };
+
     let words = format!("{M1} restarted 2 times while loading data");
-    assert_diagnosis(
-        &poll_at_every_offset(65, loading(2)).0,
-        "slots_uncovered",
-        "restarts_while_loading",
-        &words,
-    );
-    assert_diagnosis(
-        &poll_at_every_offset(30, loading(0)).0,
-        "slots_uncovered",
-        "owner_is_loading",
-        "still loading",
-    );
+    let (runs, _) = poll_at_every_offset(65, loading(2));
+    assert_diagnosis(&runs, "slots_uncovered", "restarts_while_loading", &words);
+
+    let (runs, _) = poll_at_every_offset(30, loading(0));
+    assert_diagnosis(&runs, "slots_uncovered", "owner_is_loading", "still loading");
 }
 
 #[test]
 fn pod_that_returns_empty_is_found_at_its_old_address() {
-    // Its peers drop the address a moment before it replies to the exporter.
+    // The peers of the pod drop its address a moment before it replies to the exporter.
     let (runs, _) = poll_at_every_offset(35, |second| match second {
         ..11 => healthy(),
         11..13 => healthy().kill("m1"),
         13 => healthy().noaddr("m1"),
         _ => with_keys(healthy().replace("m1", "new").noaddr("m1"), &["new", "r1"], 0),
     });
+
     assert_diagnosis(
         &runs,
         "slots_uncovered",
         "owner_is_gone_with_the_keys",
         "another node replies at the address",
     );
+
     let new_id = healthy().replace("m1", "new").id("new").to_string();
     let [event] = &list_restarts(&runs[3])[..] else { panic!("not one restart") };
-    assert_eq!([&event["node"], &event["new_node_id"]], [M1, &new_id]);
+    assert_eq!(event["node"], M1);
+    assert_eq!(event["new_node_id"], new_id);
 }
 
 #[test]
 fn former_address_is_given_up_when_it_is_silent_or_belongs_to_another_cluster() {
     let is_queried =
         |checked: CheckedPoll| checked.0.view.known_addresses().iter().any(|it| it.to_string() == M1);
-    let (mut timeline, lost) = (Timeline::new(), healthy().noaddr("m1"));
+
+    let mut timeline = Timeline::new();
+    let lost = healthy().noaddr("m1");
     timeline.poll(&healthy(), 1);
     assert!(is_queried(timeline.poll(&lost, 1)));
+
     timeline.restart(60);
     assert!(is_queried(timeline.poll(&lost, 1)));
+
     timeline.seconds += 300;
     assert!(!is_queried(timeline.poll(&lost, 1)));
 
@@ -311,10 +337,13 @@ fn former_address_is_given_up_when_it_is_silent_or_belongs_to_another_cluster() 
     let seed = Target::Tcp(healthy().address("m2"));
     timeline.analyzer.seeds = Some(vec![SeedAddress { target: seed, was_member: true }]);
     timeline.poll(&healthy(), 1);
+
     let mut replies = timeline.advance(&lost).replies();
     replies[0] = healthy().renamed(9).at("m1", &healthy().address("m1")).replies_of("m1");
     let checked = timeline.analyzer.replies(&replies);
-    assert!(list_restarts(&checked).is_empty() && !is_queried(checked));
+
+    assert!(list_restarts(&checked).is_empty());
+    assert!(!is_queried(checked));
 }
 
 #[test]
@@ -323,11 +352,14 @@ fn restarts_survive_in_the_state_file_and_are_found_after_it() {
     timeline.poll(&healthy(), 1);
     let first = restarted(healthy(), "r1", 1000).info("r2", "rdb_bgsave_in_progress", "1");
     timeline.poll(&first, 1);
+
     timeline.restart(60);
     let events = list_restarts(&timeline.poll(&restarted(first, "r2", 1000), 1));
+
     assert_eq!(Vec::from_iter(events.iter().map(|it| &it["node"])), ["10.0.0.5:6379", "10.0.0.4:6379"]);
     // The fork may have ended long before the process.
-    assert_eq!((&events[0]["memory_bytes"], &events[0]["sign"]), (&Json::from(220_000_000), &Json::Null));
+    assert_eq!(events[0]["memory_bytes"], Json::from(220_000_000));
+    assert_eq!(events[0]["sign"], Json::Null);
 }
 
 #[test]

@@ -21,6 +21,14 @@ fn healthy() -> Cluster {
     Cluster::healthy(3, 1)
 }
 
+fn kill_all() -> Cluster {
+    let mut cluster = healthy();
+    for name in cluster.names() {
+        cluster = cluster.kill(&name);
+    }
+    cluster
+}
+
 fn emptied() -> Cluster {
     with_keys(restarted(healthy(), "m1", 0), &["r1"], 0)
 }
@@ -30,6 +38,7 @@ fn watching(cluster: &Cluster, polls: usize) -> Timeline {
     let mut timeline = Timeline::new();
     let target = Target::Tcp(healthy().address("m2"));
     timeline.analyzer.seeds = Some(vec![SeedAddress { target, was_member: false }]);
+
     timeline.poll(&healthy(), 2);
     timeline.poll(cluster, polls);
     timeline
@@ -48,12 +57,16 @@ fn since(checked: &CheckedPoll, code: &str) -> Vec<u64> {
 fn open_loss_stays_due_with_its_start_and_without_new_events() {
     let mut timeline = watching(&emptied(), 3);
     let before = timeline.poll(&emptied(), 1);
+
     timeline.restart(120);
+
     for _ in 0..5 {
         let after = timeline.poll(&emptied(), 1);
-        assert_eq!((after.is_due(LOST), since(&after, LOST)), (Some(true), vec![15]));
+        assert_eq!(after.is_due(LOST), Some(true));
+        assert_eq!(since(&after, LOST), vec![15]);
         assert_eq!(list_events(&after), list_events(&before));
     }
+
     assert_eq!(timeline.poll(&healthy().info("m1", "run_id", "restarted"), 15).is_due(LOST), Some(false));
 }
 
@@ -64,6 +77,7 @@ fn keys_that_were_lost_meanwhile_are_found_unless_the_state_is_too_old() {
         for (absence, is_found) in [(30, true), (5 * HOUR, true), (7 * HOUR, false), (48 * HOUR, false)] {
             let mut timeline = watching(&healthy(), 1);
             timeline.restart(absence);
+
             assert_eq!(timeline.poll(&broken, 1).findings(LOST).len(), usize::from(is_found), "{absence}");
             let later = timeline.poll(&broken, 2);
             assert_eq!(later.is_due(LOST), Some(is_found), "{absence}");
@@ -79,7 +93,16 @@ fn hold_goes_on_without_the_time_away_and_begins_again_after_a_long_one() {
     for (absence, polls_until_due) in [(0, 5), (300, 5), (900, 13)] {
         let mut timeline = watching(&dead, 8);
         timeline.restart(absence);
-        let due = (1..20).find(|_| timeline.poll(&dead, 1).is_due("node_failed") == Some(true));
+
+        let mut due = None;
+        for poll in 1..20 {
+            let checked = timeline.poll(&dead, 1);
+            if checked.is_due("node_failed") == Some(true) {
+                due = Some(poll);
+                break;
+            }
+        }
+
         assert_eq!(due, Some(polls_until_due), "{absence}");
     }
 }
@@ -88,20 +111,31 @@ fn hold_goes_on_without_the_time_away_and_begins_again_after_a_long_one() {
 fn stored_alert_whose_problem_is_over_is_neither_sent_again_nor_ended_at_once() {
     let mut timeline = watching(&failed(healthy(), "r1"), 14);
     timeline.restart(60);
-    let decisions = Vec::from_iter((0..40).map(|_| timeline.poll(&healthy(), 1).is_due("node_failed")));
-    assert_eq!((decisions[0], decisions[39]), (None, Some(false)));
+
+    let mut decisions = Vec::new();
+    for _ in 0..40 {
+        decisions.push(timeline.poll(&healthy(), 1).is_due("node_failed"));
+    }
+
+    assert_eq!(decisions[0], None);
+    assert_eq!(decisions[39], Some(false));
     assert!(!decisions.contains(&Some(true)));
 }
 
 #[test]
 fn state_of_another_cluster_is_not_used() {
-    let other =
-        healthy().names().iter().fold(healthy(), |it, name| it.with_id(name, healthy().renamed(7).id(name)));
+    let mut other = healthy();
+    for name in other.names() {
+        other = other.with_id(&name, healthy().renamed(7).id(&name));
+    }
+
     for absence in [5, HOUR] {
         let mut timeline = watching(&emptied(), 4);
         timeline.restart(absence);
+
         let checked = timeline.poll(&with_keys(other.clone(), &["m1", "r1"], 0), 1);
-        assert!(checked.findings(LOST).is_empty() && checked.0.history.changes.is_empty());
+        assert!(checked.findings(LOST).is_empty());
+        assert!(checked.0.history.changes.is_empty());
         assert!(list_events(&checked).iter().all(|event| !format!("{event:?}").contains(LOST)));
         assert_eq!(timeline.poll(&other, 3).firing(), [""; 0]);
     }
@@ -113,22 +147,26 @@ fn nodes_and_names_of_shards_are_known_while_none_replies() {
     let shards =
         |checked: CheckedPoll| Vec::from_iter(checked.0.view.members.iter().map(|node| node.shard.clone()));
     let before = shards(timeline.poll(&healthy(), 1));
+
     timeline.restart(60);
-    assert_eq!(
-        shards(timeline.poll(&healthy().names().iter().fold(healthy(), |it, name| it.kill(name)), 1)),
-        before
-    );
+    let after = shards(timeline.poll(&kill_all(), 1));
+
+    assert!(!before.is_empty());
+    assert_eq!(after, before);
 }
 
 #[test]
 fn state_waits_for_its_nodes_if_the_seeds_have_changed() {
-    let (old, new) = ([Target::Unix("/old".into())], [Target::Unix("/new".into())]);
+    let old = [Target::Unix("/old".into())];
+    let new = [Target::Unix("/new".into())];
     let mut timeline = watching(&healthy(), 1);
     let state = timeline.analyzer.history.to_state(&old).unwrap();
+
     timeline.analyzer.history =
         History::from_state(state, &new, START.plus(Duration::from_secs(timeline.seconds)));
     assert!(timeline.analyzer.history.last_view.is_none(), "the old addresses are not queried");
-    timeline.poll(&healthy().names().iter().fold(healthy(), |it, name| it.kill(name)), 2);
+
+    timeline.poll(&kill_all(), 2);
     assert!(timeline.analyzer.history.to_state(&new).is_none(), "the file stays");
     timeline.poll(&emptied(), 1).finding(LOST);
 }
@@ -145,22 +183,28 @@ fn forecast_goes_on_after_a_restart() {
         timeline.seconds = 60 * minute;
         timeline.poll(&growing(minute), 1);
     }
+
     timeline.restart(5);
     timeline.poll(&growing(30), 1).finding("full_within_hours");
+
     timeline.restart(100);
     timeline.poll(&growing(32), 1).finding("full_within_hours");
 }
 
 #[test]
 fn nodes_of_a_cluster_that_merged_meanwhile_are_foreign() {
-    let (own, merged) = (healthy(), healthy().join("x"));
+    let own = healthy();
+    let merged = healthy().join("x");
     let other = |ids: BTreeSet<_>| vec![(Arc::from("other"), Arc::new(ids))];
+
     let mut timeline = Timeline::new();
     timeline.analyzer.others = other([merged.id("x")].into());
     timeline.poll(&own, 2);
+
     timeline.restart(30);
     timeline.analyzer.others.clear();
     timeline.poll(&merged, 1);
+
     timeline.analyzer.others = other(merged.names().iter().map(|name| merged.id(name)).collect());
     assert_eq!(timeline.poll(&merged, 1).finding("clusters_merged").situation, "joined_by_cluster_meet");
 }
@@ -172,9 +216,11 @@ fn save(timeline: &Timeline) -> Vec<u8> {
 #[test]
 fn times_follow_the_wall_clock_from_one_process_to_the_next() {
     let mut timeline = watching(&emptied(), 3);
+
     // In the new process the same wall time is a monotonic time that is 10 s earlier.
     let state = SavedState::from_bytes(&save(&timeline), WallClock::ahead_by(10_000_000)).unwrap();
     timeline.analyzer.history = History::from_state(state, &[], START.plus(Duration::from_secs(30)));
+
     assert_eq!(since(&timeline.poll(&emptied(), 1), LOST), [5]);
 }
 
@@ -192,10 +238,13 @@ fn open_loss_survives_a_restart_with_a_clock_that_is_behind() {
         for seeds in [&[Target::Unix("/seed".into())][..], &[]] {
             let mut timeline = watching(&emptied(), 3);
             let before = timeline.poll(&emptied(), 1);
+
             restart_with_clock_behind(&mut timeline, behind, seeds);
+
             for _ in 0..3 {
                 let after = timeline.poll(&emptied(), 1);
-                assert_eq!((after.is_due(LOST), since(&after, LOST)), (Some(true), vec![15]), "{behind}");
+                assert_eq!(after.is_due(LOST), Some(true), "{behind}");
+                assert_eq!(since(&after, LOST), vec![15], "{behind}");
                 assert_eq!(list_events(&after), list_events(&before), "{behind}");
             }
         }
@@ -216,6 +265,7 @@ fn file_that_is_cut_off_changed_or_newer_is_refused() {
     let file = String::from_utf8(save(&watching(&emptied(), 3))).unwrap();
     let read = |text: &str| SavedState::from_bytes(text.as_bytes(), WallClock::default()).map(drop);
     assert_eq!(read(&file), Ok(()));
+
     for damaged in
         ["", "null", "password: secret", &file[..file.len() - 1], &file.replacen("16727", "96727", 1)]
     {
@@ -224,5 +274,6 @@ fn file_that_is_cut_off_changed_or_newer_is_refused() {
             "{damaged:.40}"
         );
     }
+
     assert_eq!(read(r#"{"version":2,"anything":[]}"#), Err(StateError::Newer(2)));
 }

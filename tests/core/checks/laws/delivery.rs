@@ -31,7 +31,7 @@ const WAIT_FOR_CAUSE: u64 = 90;
 /// Seconds for which an alert must not be inhibited to count as sent, whatever inhibits it later.
 const SENDING: u64 = 60;
 
-/// Seconds that the alert about past events needs to tell their end.
+/// Seconds that an alert about past events needs to report their end.
 const TELLING_THE_END: u64 = 30;
 
 /// While this check fires, the exporter sees nothing else.

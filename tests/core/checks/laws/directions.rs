@@ -26,12 +26,16 @@ proptest! {
                 cluster = cluster.hostname(name, name);
             }
         }
+
         let is_lost = match endpoint_type {
             "hostname" => has_name.contains(&false),
             "unknown-endpoint" => ports[0] == ports[1] || ports[..2].contains(&ports[2]),
             _ => false,
         };
-        prop_assert_eq!(Timeline::new().poll(&cluster, 1).firing().contains(&"address_lost"), is_lost);
+
+        let checked = Timeline::new().poll(&cluster, 1);
+
+        prop_assert_eq!(checked.firing().contains(&"address_lost"), is_lost);
     }
 }
 
@@ -42,6 +46,7 @@ fn announced_address_that_replicas_do_not_reach_is_lost_although_a_peer_has_the_
             .setting("m1", "cluster-announce-ip", "10.9.9.9")
             .told("m1", "m1", |row| row.address = Some(Address::new("10.9.9.9", 6379)));
     assert!(Timeline::new().poll(&cluster, 1).is_clear("address_lost"));
+
     let checked = Timeline::new().poll(&cluster.link("r1", Link::Down { seconds: 9 }), 1);
     assert_eq!(checked.finding("address_lost").situation, "wrong_announced_address");
 }

@@ -69,18 +69,17 @@ impl Dataset {
     fn poll(&mut self) -> CheckedPoll {
         let mut cluster = self.timeline.advance(&self.cluster);
         for name in cluster.names() {
-            cluster = cluster.info(
-                &name,
-                "db0",
-                &format!("keys={},expires=0,avg_ttl=0", self.count(&name).total_keys),
-            );
+            let keyspace = format!("keys={},expires=0,avg_ttl=0", self.count(&name).total_keys);
+            cluster = cluster.info(&name, "db0", &keyspace);
         }
+
         let mut replies = cluster.replies();
         for (name, replies) in cluster.names().iter().zip(&mut replies) {
             if self.to_count.contains(&cluster.id(name)) {
                 replies.full_key_count = Ok(self.count(name));
             }
         }
+
         let checked = self.timeline.analyzer.replies(&replies);
         self.to_count.clone_from(&checked.0.history.nodes_to_count);
         checked
@@ -93,18 +92,17 @@ impl Dataset {
     }
 
     fn apply(&mut self, change: Change, index: usize) {
-        let (slot, cluster) = (SLOTS[index], self.cluster.clone());
+        let slot = SLOTS[index];
+        let cluster = self.cluster.clone();
         let owner = self.owner(slot);
         match change {
             Change::Restart => {
                 self.cluster = cluster.info(&owner, "run_id", &self.timeline.seconds.to_string());
             }
             Change::Failover => {
-                self.cluster = cluster.promote(&format!(
-                    "{}{}",
-                    if owner.starts_with('m') { 'r' } else { 'm' },
-                    &owner[1..]
-                ));
+                let other_role = if owner.starts_with('m') { 'r' } else { 'm' };
+                let replica = format!("{other_role}{}", &owner[1..]);
+                self.cluster = cluster.promote(&replica);
             }
             Change::Move => {
                 let other =
@@ -131,6 +129,7 @@ proptest! {
             dataset.apply(change, index);
             prop_assert_eq!(dataset.poll().findings("data_lost").to_vec(), []);
         }
+
         prop_assert!(dataset.settle().is_clear("data_lost"));
     }
 
@@ -143,19 +142,24 @@ proptest! {
         let mut dataset = Dataset::new(keys);
         dataset.apply(earlier, index);
         dataset.settle();
+
         dataset.apply(Change::Move, index);
         dataset.apply(Change::Delete, index);
         let checked = dataset.settle();
+
         prop_assert!(checked.firing().contains(&"data_lost"));
         prop_assert_eq!(evidence(checked.finding("data_lost"), "keys_before"), keys[index].to_string());
         prop_assert_eq!(evidence(checked.finding("data_lost"), "slots"), SLOTS[index].to_string());
-        // Neither do the keys of other slots restore it, nor does the next owner of the empty slot.
+
+        // Neither the keys of other slots nor the next owner of the empty slot end the loss.
         dataset.apply(Change::Write, index ^ 1);
         dataset.apply(Change::Write, (index + 2) % 6);
         dataset.apply(Change::Write, (index + 4) % 6);
         prop_assert!(!dataset.settle().is_clear("data_lost"));
+
         dataset.apply(Change::Move, index);
         prop_assert!(!dataset.settle().is_clear("data_lost"));
+
         dataset.keys[index] = keys[index];
         prop_assert!(dataset.settle().is_clear("data_lost"));
     }
@@ -165,7 +169,9 @@ proptest! {
         let mut dataset = Dataset::new([before, 0, 0, 0, 0, 0]);
         dataset.apply(Change::Restart, 0);
         dataset.keys[0] = after;
-        prop_assert_eq!(dataset.poll().is_clear("data_lost"), after * 2 >= before || before < after + 100);
+
+        let is_harmless = after * 2 >= before || before < after + 100;
+        prop_assert_eq!(dataset.poll().is_clear("data_lost"), is_harmless);
     }
 }
 
@@ -178,6 +184,7 @@ fn flush_in_the_same_poll_as_a_handover_or_a_move_is_no_loss() {
         let mut dataset = Dataset::new([1000; 6]);
         dataset.apply(change, 0);
         dataset.apply(Change::FlushAll, 0);
+
         assert!(dataset.settle().is_clear("data_lost"), "{change:?}");
     }
 }
@@ -191,6 +198,7 @@ fn keys_that_arrived_and_were_deleted_are_no_loss_whatever_follows() {
             dataset.apply(change, index);
             dataset.poll();
         }
+
         assert!(dataset.settle().is_clear("data_lost"), "{removal:?}, {next:?}");
     }
 }
@@ -206,9 +214,11 @@ fn move_after_failure(before: Cluster, down_minutes: u64, is_back: bool, keys: u
     let moved = dataset.cluster.clone().assign("m2", 0..=0);
     dataset.cluster = fail_first_primary(before);
     dataset.settle();
+
     while dataset.timeline.seconds < down_minutes * 60 {
         dataset.poll();
     }
+
     dataset.cluster = if is_back { moved } else { fail_first_primary(moved) };
     dataset.keys[0] = keys;
     dataset.settle()
@@ -226,6 +236,7 @@ fn keys_that_a_migration_took_from_a_failed_owner_are_lost_only_if_they_did_not_
         ("atomic", healthy().server(Server::Valkey9).atomic("m1", "m2", 0..=0, "replicating")),
         ("atomic without its log", without_log),
     ];
+
     for ((name, before), is_back, keys) in itertools::iproduct!(migrations, [true, false], [1000, 0]) {
         let is_lost = move_after_failure(before, 0, is_back, keys).firing().contains(&"data_lost");
         assert_eq!(is_lost, keys == 0, "{name}, old owner is back: {is_back}, {keys} keys");
@@ -247,8 +258,10 @@ fn owner_that_only_the_exporter_still_misses_may_have_handed_over_its_keys() {
             dataset.cluster = cluster;
             dataset.settle();
         }
+
         dataset.apply(Change::Move, 0);
         dataset.keys[0] = keys;
+
         assert_eq!(dataset.settle().firing().contains(&"data_lost"), keys == 0, "{keys} keys");
     }
 }
@@ -266,9 +279,12 @@ fn slot_that_returns_without_its_keys_names_no_other_owner() {
     let mut dataset = Dataset::new([1000; 6]);
     dataset.apply(Change::Move, 0);
     dataset.apply(Change::Delete, 0);
-    let [old, new] = ["m1", "m2"].map(|name| dataset.cluster.address(name));
+
+    let old = dataset.cluster.address("m1");
+    let new = dataset.cluster.address("m2");
     let summary = dataset.settle().finding("data_lost").summary.clone();
     assert!(summary.contains(&format!("left {old} without their keys. They went to {new}.")), "{summary}");
+
     dataset.apply(Change::Move, 0);
     let summary = dataset.settle().finding("data_lost").summary.clone();
     assert!(summary.contains(&format!("left {old} without their keys. There were")), "{summary}");
@@ -279,8 +295,10 @@ fn keys_that_were_written_after_the_first_count_are_missed_too() {
     let mut dataset = Dataset::new([0; 6]);
     dataset.apply(Change::Write, 0);
     dataset.settle();
+
     dataset.apply(Change::Move, 0);
     dataset.apply(Change::Delete, 0);
+
     assert_eq!(evidence(dataset.settle().finding("data_lost"), "keys_before"), "3000");
 }
 
@@ -291,7 +309,9 @@ fn node_that_was_filled_during_a_count_is_counted_again() {
         dataset.timeline.advance(&dataset.cluster).info("m1", "db0", "keys=500,expires=0,avg_ttl=0");
     let mut replies = cluster.replies();
     replies[0].full_key_count = Ok(dataset.count("m1"));
+
     let checked = dataset.timeline.analyzer.replies(&replies);
+
     assert!(checked.0.history.nodes_to_count.contains(&cluster.id("m1")));
 }
 
@@ -301,9 +321,11 @@ fn slot_that_arrives_with_its_keys_does_not_restore_those_of_a_restart() {
     dataset.apply(Change::Restart, 0);
     dataset.keys[0] = 0;
     assert!(!dataset.settle().is_clear("data_lost"));
+
     dataset.apply(Change::Move, 2);
     assert_eq!(dataset.owner(SLOTS[2]), "m1");
     assert!(!dataset.settle().is_clear("data_lost"));
+
     dataset.keys[0] = 1000;
     assert!(dataset.settle().is_clear("data_lost"));
 }
@@ -313,6 +335,7 @@ fn owner_that_returns_with_a_new_id_and_gets_its_empty_slots_later_has_lost_noth
     let mut dataset = Dataset::new([1000; 6]);
     dataset.cluster = fail_first_primary(dataset.cluster.clone());
     dataset.settle();
+
     let newcomer = dataset.cluster.clone().join("new");
     for slots in [0..=1, 0..=5460] {
         dataset.cluster = newcomer.clone().assign("new", slots);

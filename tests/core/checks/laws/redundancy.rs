@@ -32,21 +32,23 @@ proptest! {
     ) {
         let mut cluster = Cluster::healthy(3, 2);
         for (name, fault) in ["r1_1", "r1_2"].into_iter().zip(faults) {
-            cluster = fault.into_iter().fold(cluster, |cluster, fault| FAULTS[fault](cluster, name));
+            if let Some(fault) = fault {
+                cluster = FAULTS[fault](cluster, name);
+            }
         }
+
         let sound = faults.iter().filter(|fault| fault.is_none()).count();
         prop_assert_eq!(first_shard(&cluster).unwrap().nodes, sound);
-        prop_assert_eq!(analyze(&cluster).firing_of(&["replicas_missing", "failover_not_ready"]).is_empty(), sound > 0);
+        let firing = analyze(&cluster).firing_of(&["replicas_missing", "failover_not_ready"]);
+        prop_assert_eq!(firing.is_empty(), sound > 0);
     }
 }
 
 #[test]
 fn no_failure_is_survived_that_takes_the_quorum_or_stops_writes() {
     assert_eq!(first_shard(&Cluster::healthy(2, 1)).unwrap().nodes, 0);
-    assert_eq!(
-        first_shard(&Cluster::healthy(3, 1).setting("m1", "min-replicas-to-write", "1")).unwrap().nodes,
-        0
-    );
+    let needs_replica = Cluster::healthy(3, 1).setting("m1", "min-replicas-to-write", "1");
+    assert_eq!(first_shard(&needs_replica).unwrap().nodes, 0);
     assert!(first_shard(&Cluster::healthy(3, 1).claims("m2", 0..=0)).is_none());
 }
 
@@ -57,6 +59,7 @@ fn zones_count_if_a_replica_and_the_quorum_are_elsewhere() {
         for (name, zone) in cluster.names().iter().zip(zones.chars()) {
             cluster = cluster.info(name, "availability_zone", &zone.to_string());
         }
+
         assert_eq!(first_shard(&cluster).unwrap().domains, [Some(1), Some(survived)], "{zones}");
     }
 }
@@ -64,11 +67,9 @@ fn zones_count_if_a_replica_and_the_quorum_are_elsewhere() {
 #[test]
 fn only_an_empty_primary_is_made_a_replica() {
     for (keys, is_offered) in [(0, true), (5, false)] {
-        let checked = analyze(&Cluster::healthy(3, 1).join("m4").info(
-            "m4",
-            "db0",
-            &format!("keys={keys},expires=0,avg_ttl=0"),
-        ));
+        let keyspace = format!("keys={keys},expires=0,avg_ttl=0");
+        let checked = analyze(&Cluster::healthy(3, 1).join("m4").info("m4", "db0", &keyspace));
+
         assert_eq!(commands(&checked, "nodes_misplaced").concat().contains("REPLICATE"), is_offered);
     }
 }
@@ -77,27 +78,29 @@ fn only_an_empty_primary_is_made_a_replica() {
 fn replicas_may_differ_by_one() {
     let one_more = Cluster::healthy(3, 1).join_replica("a", "m1");
     assert!(analyze(&one_more).is_clear("nodes_misplaced"));
-    assert_eq!(
-        analyze(&one_more.join_replica("b", "m1")).finding("nodes_misplaced").situation,
-        "uneven_replicas"
-    );
+    let two_more = one_more.join_replica("b", "m1");
+    assert_eq!(analyze(&two_more).finding("nodes_misplaced").situation, "uneven_replicas");
 }
 
 #[test]
 fn forgotten_node_that_returns_is_reported() {
-    let (healthy, mut timeline) = (Cluster::healthy(3, 1), Timeline::new());
+    let healthy = Cluster::healthy(3, 1);
+    let mut timeline = Timeline::new();
     timeline.poll(&healthy, 1);
     timeline.poll(&healthy.clone().strangers(&["r1"]), 12);
+
     assert_eq!(timeline.poll(&healthy, 1).finding("nodes_misplaced").situation, "forgotten_node_is_back");
 }
 
 #[test]
 fn forgotten_node_that_comes_and_goes_is_back() {
-    let (healthy, mut timeline) = (Cluster::healthy(3, 1), Timeline::new());
+    let healthy = Cluster::healthy(3, 1);
+    let mut timeline = Timeline::new();
     for _ in 0..6 {
         timeline.poll(&healthy, 1);
         timeline.poll(&healthy.clone().strangers(&["r1"]), 1);
     }
+
     assert_eq!(timeline.poll(&healthy, 1).finding("nodes_misplaced").situation, "forgotten_node_is_back");
 }
 
@@ -107,5 +110,6 @@ fn different_tls_on_the_bus_is_named() {
     for name in cluster.names() {
         cluster = cluster.setting(&name, "tls-cluster", if name == "r1" { "no" } else { "yes" });
     }
+
     assert!(analyze(&cluster).finding("node_failed").summary.contains("tls-cluster no, unlike 5 peers"));
 }
