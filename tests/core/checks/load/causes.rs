@@ -8,6 +8,7 @@ use super::{change, describe};
 #[track_caller]
 fn assert_cause(work: &[Work], situation: &str, words: &str) {
     let checked = change(&with(work, &[Cpu(0.97)]));
+
     let (found, summary) = describe(&checked, "node_saturated");
     assert!(summary.starts_with(&format!("10.0.0.1:6379 is 97 % busy. {words}.")), "{summary}");
     assert_eq!(found, situation);
@@ -17,8 +18,10 @@ fn assert_cause(work: &[Work], situation: &str, words: &str) {
 fn slower_calls_are_told_from_more_calls() {
     let slower = "GET takes 90 % of its time (each call 9.0 ms, before 0.1 ms; 100/s)";
     assert_cause(&[Calls("get", 100.0, 0.9)], "calls_are_slow", slower);
+
     let more = "GET takes 90 % of its time (9000/s, before 100/s)";
     assert_cause(&[Calls("get", 9000.0, 0.9)], "shard_is_hot", more);
+
     let new = "KEYS takes 90 % of its time (each call 90 ms; 10/s, before none)";
     assert_cause(&[Calls("keys", 10.0, 0.9)], "calls_are_slow", new);
 }
@@ -29,6 +32,7 @@ fn commands_inside_scripts_and_transactions_are_not_counted_twice() {
         [Calls("fcall", 10.0, 0.95), Calls("smembers", 10.0, 0.8), Counter("total_reads_processed", 10.0)];
     let words = "FCALL takes 95 % of its time (each call 95 ms; 10/s, before none), mostly in SMEMBERS";
     assert_cause(&script, "calls_are_slow", words);
+
     let transaction = [Calls("exec", 10.0, 0.91), Calls("sort", 10.0, 0.9)];
     assert_cause(
         &transaction,
@@ -51,6 +55,7 @@ fn expiry_and_eviction_are_named() {
         "keys_expire",
         "Removing expired keys takes 60 % of its time (300000/s, before none)",
     );
+
     let eviction = [Calls("set", 200_000.0, 0.15), Counter("evicted_keys", 200_000.0)];
     assert_cause(
         &eviction,
@@ -91,6 +96,7 @@ fn connections_requests_and_bytes_explain_the_rest() {
 #[test]
 fn thread_without_a_processor_is_not_blamed_on_its_commands() {
     let checked = change(&[Calls("get", 5000.0, 0.6), Cpu(0.2), Waits(0.78), Queued(90)]);
+
     let (situation, summary) = describe(&checked, "shard_overloaded");
     assert_eq!(situation, "thread_waits");
     assert!(

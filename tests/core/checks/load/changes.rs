@@ -37,8 +37,10 @@ fn slow_down_with(work: &[Work]) -> Vec<String> {
 fn rise_is_on_the_page_in_json_and_in_the_record_and_changes_no_step() {
     let checked = start_cache().poll(&with(&evict(30_000.0), &[SLOW]), 20);
     assert_eq!(list_changes(&checked, "node_slow"), [EVICTIONS]);
+
     let steady = start_cache().poll(&with(&evict(9000.0), &[SLOW]), 20);
     assert_eq!(list_changes(&steady, "node_slow"), [""; 0]);
+
     let addition = " At the same time, evictions rose from 4,200 to 30,000 a second on 10.0.0.1:6379.";
     assert_eq!(checked.finding("node_slow").summary, steady.finding("node_slow").summary.clone() + addition);
     assert_eq!(checked.shown_steps("node_slow"), steady.shown_steps("node_slow"));
@@ -50,8 +52,10 @@ fn rise_is_on_the_page_in_json_and_in_the_record_and_changes_no_step() {
         status::render_incident_page(&status, &checked.0.incidents[0]),
         status::render_incident_markdown(&status, &checked.0.incidents[0]),
     ] {
-        assert!(text.contains("Changed at the same time") && text.contains(EVICTIONS), "{text}");
+        assert!(text.contains("Changed at the same time"), "{text}");
+        assert!(text.contains(EVICTIONS), "{text}");
     }
+
     let wanted = serde_json::json!([{
         "text": EVICTIONS, "node": "10.0.0.1:6379", "field": "evicted_keys", "unit": "per_second", "before": 4200.0, "now": 30000.0
     }]);
@@ -63,8 +67,10 @@ fn rise_is_on_the_page_in_json_and_in_the_record_and_changes_no_step() {
 fn lines_stay_after_the_first_minute_and_after_a_restart() {
     let mut workload = start_cache();
     workload.poll(&with(&evict(30_000.0), &[SLOW]), 20);
+
     let later = with(&evict(90_000.0), &[SLOW, Counter("expired_keys", 9000.0)]);
     assert_eq!(list_changes(&workload.poll(&later, 4), "node_slow"), [EVICTIONS]);
+
     workload.timeline.restart(5);
     assert_eq!(list_changes(&workload.poll(&with(&USUAL, &[Queued(1500)]), 3), "node_slow"), [EVICTIONS]);
 }
@@ -78,7 +84,10 @@ fn earlier_value_is_the_peak_of_five_to_ten_minutes_before() {
         for _ in 0..quiet_polls {
             workload.poll(&evict(4200.0), 1);
         }
-        assert_eq!(list_changes(&workload.poll(&with(&evict(30_000.0), &[SLOW]), 8), "node_slow"), wanted);
+
+        let checked = workload.poll(&with(&evict(30_000.0), &[SLOW]), 8);
+
+        assert_eq!(list_changes(&checked, "node_slow"), wanted);
     }
 }
 
@@ -102,6 +111,7 @@ fn reads_of_watched_keys_are_no_change_but_the_same_commands_of_an_application_a
         ];
         list_changes(&workload.poll(&with(&USUAL, &reads), 8), "clients_near_limit")
     };
+
     let of_commands =
         |changes: Vec<String>| Vec::from_iter(changes.into_iter().filter(|it| it.starts_with("Calls")));
 
@@ -121,24 +131,21 @@ fn three_families_with_the_largest_rises_have_one_line_each() {
         Counter("expired_keys", 30.0),
         Calls("sort", 50.0, 0.2),
     ]);
+
     let beginnings = [
         "Data sent to clients rose",
         "New connections rose from 0 to 900",
         "The time spent in SORT rose from 0 % to 20 %",
     ];
-    assert!(
-        changes.len() == 3 && changes.iter().zip(beginnings).all(|(it, words)| it.starts_with(words)),
-        "{changes:?}"
-    );
+    assert_eq!(changes.len(), 3, "{changes:?}");
+    assert!(changes.iter().zip(beginnings).all(|(it, words)| it.starts_with(words)), "{changes:?}");
 }
 
 #[test]
 fn cheap_import_and_commands_of_the_exporter_are_not_shown_for_a_slow_node() {
     assert_eq!(slow_down_with(&[Calls("set", 5000.0, 0.01), Counter("total_net_input_bytes", 7e5)]), [""; 0]);
-    assert_eq!(
-        slow_down_with(&[Calls("cluster|countkeysinslot", 3000.0, 0.06), Calls("info", 0.4, 0.06)]),
-        [""; 0]
-    );
+    let monitoring = [Calls("cluster|countkeysinslot", 3000.0, 0.06), Calls("info", 0.4, 0.06)];
+    assert_eq!(slow_down_with(&monitoring), [""; 0]);
     assert_eq!(slow_down_with(&[Calls("info", 900.0, 0.06)]).len(), 1);
 }
 
@@ -148,12 +155,11 @@ fn partner_in_the_shard_counts_without_the_writes_that_it_applies() {
         let mut workload = Workload::new();
         workload.nodes = vec![node];
         workload.poll(&with(&USUAL, &[Calls(command, 500.0, 0.2)]), 2);
+
         workload.nodes = vec!["m1"];
-        assert_eq!(
-            list_changes(&workload.poll(&with(&USUAL, &[SLOW]), 8), "node_slow").len(),
-            count,
-            "{node} {command}"
-        );
+        let checked = workload.poll(&with(&USUAL, &[SLOW]), 8);
+
+        assert_eq!(list_changes(&checked, "node_slow").len(), count, "{node} {command}");
     }
 }
 
@@ -162,6 +168,7 @@ fn clients_that_leave_a_killed_node_are_no_change() {
     let mut workload = Workload::new();
     workload.cluster = failed(workload.cluster.clone(), "r1");
     let moved = with(&USUAL, &[Calls("get", 900.0, 0.2), Counter("total_connections_received", 200.0)]);
+
     assert_eq!(list_changes(&workload.poll(&moved, 6), "node_failed"), [""; 0]);
 }
 
@@ -169,18 +176,17 @@ fn clients_that_leave_a_killed_node_are_no_change() {
 fn finding_that_is_older_than_the_exporter_has_no_changes() {
     let mut workload = Workload::unobserved();
     workload.poll(&with(&USUAL, &[Queued(1500)]), 4);
-    assert_eq!(
-        list_changes(&workload.poll(&with(&evict(30_000.0), &[Queued(1500)]), 4), "node_slow"),
-        [""; 0]
-    );
+
+    let checked = workload.poll(&with(&evict(30_000.0), &[Queued(1500)]), 4);
+
+    assert_eq!(list_changes(&checked, "node_slow"), [""; 0]);
 }
 
 #[test]
 fn atomic_import_is_no_change_of_clients() {
     let writes = [Calls("set", 9000.0, 0.3), Counter("total_net_input_bytes", 9e6)];
     assert_eq!(slow_down_with(&writes).len(), 2);
-    assert_eq!(
-        slow_down_with(&with(&writes, &[Counter("total_net_cluster_slot_import_bytes", 9e6)])),
-        [""; 0]
-    );
+
+    let import = with(&writes, &[Counter("total_net_cluster_slot_import_bytes", 9e6)]);
+    assert_eq!(slow_down_with(&import), [""; 0]);
 }

@@ -57,6 +57,7 @@ fn heavy_loss_is_an_alert_that_calls_no_server_slow() {
     for nodes in [vec!["m1"], vec!["m1", "m2", "m3"]] {
         let mut workload = Workload::new();
         workload.nodes.clone_from(&nodes);
+
         let checked = lose(&mut workload, 4, 30);
         assert_eq!(firing(&checked), [""; 0]);
         assert_eq!(checked.is_due("node_unreachable"), Some(true));
@@ -67,6 +68,7 @@ fn heavy_loss_is_an_alert_that_calls_no_server_slow() {
             findings[0].headline,
             "Packet loss holds up 20 % of the exporter's requests to 10.0.0.1:6379."
         );
+
         assert!(workload.poll(&with(&USUAL, &[Lost(0)]), 3).is_clear("node_unreachable"));
     }
 }
@@ -110,6 +112,7 @@ fn delays_in_bursts_of_traffic_are_a_full_link() {
     assert_eq!(situation, "link_is_full");
     assert!(summary.contains("up to 2.0 MB/s while replies waited, and 10.0 kB/s otherwise"), "{summary}");
     assert_eq!(checked.is_due("node_slow"), Some(true));
+
     assert_eq!(firing(&workload.poll(&USUAL, 9)), [""; 0]);
 }
 
@@ -124,6 +127,7 @@ fn link_is_not_full_unless_only_its_bursts_are_delayed() {
         ("light loss", &[BURST, Ping(600, OneConnection)], &[]),
         ("busy thread", &with(&delayed_burst, &[Cpu(0.4)]), &[]),
     ];
+
     for (name, burst, between) in cases {
         let mut workload = Workload::unobserved();
         repeat_bursts(&mut workload, &[], &[], 1);

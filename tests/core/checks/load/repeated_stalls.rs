@@ -9,9 +9,10 @@ use rce_cluster::model::node_snapshot::pings::Scope::{
 use super::workload::Work::{self, Calls, Counter, Cpu, Ping, Queued, Waits};
 use super::workload::with;
 use super::{USUAL, Workload, describe, firing};
+use crate::checks::polls::on_all;
 use crate::common::analyzed_replies::samples;
 use crate::common::scenario::CheckedPoll;
-use crate::common::simulated_cluster::Link;
+use crate::common::simulated_cluster::{Cluster, Link};
 
 const FREEZE: [Work; 1] = [Ping(700, Node)];
 
@@ -22,7 +23,7 @@ fn repeat(workload: &mut Workload, usual: &[Work], work: &[Work], times: usize) 
     if times > 1 { repeat(workload, usual, work, times - 1) } else { checked }
 }
 
-/// The counters of the first primary.
+/// The number of stalls of the first primary and their seconds, rounded to one decimal.
 fn count(checked: CheckedPoll) -> [f64; 2] {
     let all = samples(&Arc::new(checked.0));
     ["rediscluster_node_stalls_total", "rediscluster_node_stalled_seconds_total"]
@@ -33,13 +34,16 @@ fn count(checked: CheckedPoll) -> [f64; 2] {
 fn fifth_stall_is_a_finding_that_ends_with_the_stalls() {
     let mut workload = Workload::new();
     assert_eq!(firing(&repeat(&mut workload, &USUAL, &FREEZE, 4)), [""; 0]);
+
     let summary = "5 stalls of about 700 ms blocked 10.0.0.1:6379 for 3.5 s within 5 min. \
         No command, fork, expiry or eviction explains them, so check its host.";
     assert_eq!(describe(&repeat(&mut workload, &USUAL, &FREEZE, 1), "node_slow"), ("host_blocked", summary));
+
     assert_ne!(workload.poll(&USUAL, 8).is_due("node_slow"), Some(true), "one burst sends no alert");
     let checked = workload.poll(&USUAL, 1);
     assert_eq!(firing(&checked), [""; 0]);
     assert_eq!(count(checked), [5.0, 3.5]);
+
     assert_eq!(repeat(&mut workload, &USUAL, &FREEZE, 8).is_due("node_slow"), Some(true));
 }
 
@@ -69,12 +73,12 @@ fn work_of_the_server_is_blamed_before_the_host() {
         let mut workload = Workload::new();
         workload.cluster = workload.cluster.clone().info("m1", "latest_fork_usec", "800000");
         workload.poll(&with(&USUAL, &[Counter("total_forks", 0.0)]), 1);
+
         let checked = repeat(&mut workload, &USUAL, &with(work, &[FREEZE[0], Cpu(0.16)]), 5);
+
         let (found, summary) = describe(&checked, "node_slow");
-        assert!(
-            summary.starts_with("5 stalls") && summary.contains(&format!("{cause} caused them.")),
-            "{summary}"
-        );
+        assert!(summary.starts_with("5 stalls"), "{summary}");
+        assert!(summary.contains(&format!("{cause} caused them.")), "{summary}");
         assert_eq!(found, situation);
     }
 }
@@ -87,10 +91,12 @@ fn steady_work_is_not_blamed_for_a_freeze_or_a_slow_disk() {
         Counter("expire_cycle_cpu_milliseconds", 150.0),
         Cpu(0.6),
     ];
+
     for waits in [0.0, 0.16] {
         let mut workload = Workload::unobserved();
         workload.cluster = workload.cluster.clone().info("m1", "aof_enabled", "1");
         workload.poll(&cache, 4);
+
         let checked = repeat(&mut workload, &cache, &with(&FREEZE, &[Waits(waits)]), 5);
         assert_eq!(describe(&checked, "node_slow").0, "host_blocked");
     }
@@ -99,6 +105,8 @@ fn steady_work_is_not_blamed_for_a_freeze_or_a_slow_disk() {
 #[test]
 fn wait_that_may_be_on_the_path_needs_the_counters() {
     let usual = with(&USUAL, &[Counter("eventloop_cycles", 100.0)]);
+
+    // The scope of the wait, the change in the cycles of the event loop per second, and the expected stalls.
     for (scope, cycles, stalls) in [
         (Unknown, -16.0, 0.0),
         (OneConnection, -16.0, 0.0),
@@ -108,6 +116,7 @@ fn wait_that_may_be_on_the_path_needs_the_counters() {
     ] {
         let mut workload = Workload::unobserved();
         workload.poll(&usual, 5);
+
         let work = [Ping(700, scope), Counter("eventloop_cycles", cycles)];
         assert_eq!(count(repeat(&mut workload, &usual, &work, 2))[0], stalls, "{scope:?}");
     }
@@ -122,20 +131,29 @@ fn each_long_call_is_a_stall_without_a_ping() {
 
 #[test]
 fn batch_job_makes_no_stall_and_no_hiccup_long() {
-    let (mut workload, job) = (Workload::new(), [Calls("set", 9e4, 0.6), Cpu(0.6)]);
+    let mut workload = Workload::new();
+    let job = [Calls("set", 9e4, 0.6), Cpu(0.6)];
     assert_eq!(count(repeat(&mut workload, &USUAL, &job, 1)), [0.0; 2]);
+
     workload.poll(&USUAL, 4);
     assert_eq!(firing(&repeat(&mut workload, &USUAL, &with(&job, &[Ping(300, Node)]), 1)), [""; 0]);
 }
 
 #[test]
 fn raised_limits_tolerate_stalls_that_are_still_counted() {
-    for raised in [(2.0, 0.05, 0.01), (1.0, 0.9, 0.01), (1.0, 0.05, 0.02)] {
+    for (response_seconds, slow_reply_seconds, stalled_ratio) in
+        [(2.0, 0.05, 0.01), (1.0, 0.9, 0.01), (1.0, 0.05, 0.02)]
+    {
         let mut workload = Workload::new();
         let limits = &mut workload.timeline.analyzer.setup.limits;
-        (limits.node_response_seconds, limits.slow_reply_seconds, limits.stalled_ratio) = raised;
+        limits.node_response_seconds = response_seconds;
+        limits.slow_reply_seconds = slow_reply_seconds;
+        limits.stalled_ratio = stalled_ratio;
+
         let checked = repeat(&mut workload, &USUAL, &FREEZE, 5);
-        assert_eq!((firing(&checked), count(checked)[0]), (vec![], 5.0));
+
+        assert_eq!(firing(&checked), [""; 0]);
+        assert_eq!(count(checked)[0], 5.0);
     }
 }
 
@@ -145,8 +163,10 @@ fn eviction_stays_the_cause_after_a_restart_of_the_exporter() {
     let checked =
         repeat(&mut workload, &USUAL, &[Counter("evicted_keys", 0.2), Cpu(0.4), Ping(1900, Node)], 2);
     assert!(describe(&checked, "node_stalled").1.contains("The node had 2 stalls in the last 15 min."));
+
     let stored = serde_json::json!(checked.0.history.stalls[0]);
     assert_eq!(stored["cause"], "unknown", "0.7.0 refuses a state file with a cause that it lacks");
+
     workload.timeline.restart(10);
     assert_eq!(describe(&workload.poll(&USUAL, 2), "node_stalled").0, "eviction_blocked");
 }
@@ -154,15 +174,18 @@ fn eviction_stays_the_cause_after_a_restart_of_the_exporter() {
 #[test]
 fn freeze_of_all_nodes_shows_by_further_pings_or_by_their_timers() {
     for (cycles, during) in [(100.0, &[Ping(2000, NodeOrPath)][..]), (12.0, &[])] {
-        let (mut workload, usual) =
-            (Workload::unobserved(), with(&USUAL, &[Counter("eventloop_cycles", cycles)]));
+        let mut workload = Workload::unobserved();
+        let usual = with(&USUAL, &[Counter("eventloop_cycles", cycles)]);
         let healthy = workload.cluster.clone().info("m1", "configured_hz", "10");
         workload.poll(&usual, 6);
-        workload.cluster = healthy.names().iter().fold(healthy.clone(), |cluster, name| cluster.hang(name));
+
+        workload.cluster = on_all(healthy.clone(), Cluster::hang);
         workload.poll(during, 1);
         workload.poll(&[], 2);
+
         workload.cluster = healthy;
         let checked = workload.poll(&usual, 1);
+
         assert_eq!(describe(&checked, "node_stalled").0, "host_blocked");
         assert_eq!(count(checked)[0], 1.0);
     }
@@ -182,13 +205,12 @@ fn series_has_one_page_and_its_measured_time_whether_or_not_polls_meet_it() {
     for (millis, page) in [(1500, "node_slow"), (2500, "slots_flapping")] {
         for queued in [1, 1400] {
             let checked = repeat(&mut Workload::new(), &USUAL, &[Ping(millis, Node), Queued(queued)], 12);
+
             let seconds = 12.0 * millis as f64 / 1e3;
-            assert_eq!((list_pages(&checked), count_unserved(&checked)), (vec![page], seconds), "{queued}");
-            assert!(
-                describe(&checked, page).1.contains(&format!(" {seconds}")),
-                "{:?}",
-                describe(&checked, page)
-            );
+            assert_eq!(list_pages(&checked), vec![page], "{queued}");
+            assert_eq!(count_unserved(&checked), seconds, "{queued}");
+            let description = describe(&checked, page);
+            assert!(description.1.contains(&format!(" {seconds}")), "{description:?}");
             assert_eq!(checked.0.incidents[0].harm.unserved_seconds.round(), seconds, "{millis} {queued}");
             assert_eq!(count(checked), [12.0, seconds]);
         }
@@ -199,12 +221,16 @@ fn series_has_one_page_and_its_measured_time_whether_or_not_polls_meet_it() {
 fn missed_poll_does_not_change_the_time_of_a_stall() {
     let mut workload = Workload::new();
     let healthy = workload.cluster.clone();
+
     workload.cluster = healthy.clone().hang("m1");
     workload.poll(&USUAL, 1);
+
     workload.cluster = healthy;
     let checked = workload.poll(&with(&USUAL, &[Ping(3000, Node)]), 1);
+
     let gaps = Vec::from_iter(checked.0.history.service.gaps.iter().map(|gap| gap.seconds.round()));
-    assert_eq!((gaps, count_unserved(&checked)), (vec![3.0], 3.0));
+    assert_eq!(gaps, vec![3.0]);
+    assert_eq!(count_unserved(&checked), 3.0);
 }
 
 #[test]
@@ -213,8 +239,11 @@ fn replica_is_slow_only_with_readers_and_leaves_no_slot_unserved() {
         let reads = Counter("keyspace_hits", 50.0 * pages.len() as f64);
         let mut workload = Workload::unobserved();
         workload.nodes = vec!["r1"];
+
         let checked = repeat(&mut workload, &with(usual, &[reads]), &FREEZE, 14);
-        assert_eq!((list_pages(&checked), count_unserved(&checked)), (pages, 0.0));
+
+        assert_eq!(list_pages(&checked), pages);
+        assert_eq!(count_unserved(&checked), 0.0);
     }
 }
 
@@ -223,10 +252,12 @@ fn command_that_got_little_cpu_time_is_not_called_the_cause() {
     let stall = |command| {
         repeat(&mut Workload::new(), &USUAL, &[Calls(command, 0.2, 0.14), Cpu(0.005), Waits(0.135)], 5)
     };
+
     let checked = stall("eval");
     let (situation, summary) = describe(&checked, "node_slow");
     assert_eq!(situation, "work_lacked_cpu");
     assert!(summary.contains("EVAL ran during them, but got little CPU time"), "{summary}");
+
     assert_eq!(describe(&stall("save"), "node_slow").0, "command_blocked");
 }
 
@@ -242,6 +273,7 @@ fn rare_short_stalls_are_no_finding_even_if_polls_meet_all_of_them() {
 #[test]
 fn page_of_a_series_has_the_steps_for_its_cause() {
     let usual = with(&USUAL, &[Counter("aof_delayed_fsync", 0.0)]);
+
     for (work, situation) in [
         (Counter("aof_delayed_fsync", 0.2), "disk_is_slow"),
         (Calls("client|pause", 0.2, 0.0), "clients_were_paused"),

@@ -21,20 +21,25 @@ fn measure_slots(workload: &mut Workload, shares: &[f64]) {
 
 #[test]
 fn overloaded_shard_pages_with_command_slot_and_reply_time() {
-    let (mut workload, work) = (Workload::new(), with(&HOT, &[Queued(280)]));
+    let mut workload = Workload::new();
+    let work = with(&HOT, &[Queued(280)]);
     measure_slots(&mut workload, &[0.7, 0.01]);
+
     let checked = workload.poll(&work, 5);
+
     assert_eq!(firing(&checked), ["shard_overloaded", "node_saturated"]);
+    let (situation, summary) = describe(&checked, "shard_overloaded");
+    assert_eq!(situation, "shard_is_hot");
     assert_eq!(
-        describe(&checked, "shard_overloaded"),
-        (
-            "shard_is_hot",
-            "10.0.0.1:6379 is 97 % busy. EVALSHA takes 72 % of its time (950/s, before 20/s), nearly all in slot 3300. \
-             The other primaries are 8 % busy. Replies take 280 ms instead of 1.0 ms."
-        )
+        summary,
+        "10.0.0.1:6379 is 97 % busy. EVALSHA takes 72 % of its time (950/s, before 20/s), nearly all in slot 3300. \
+         The other primaries are 8 % busy. Replies take 280 ms instead of 1.0 ms."
     );
+
     let advice = commands(&checked, "shard_overloaded").concat();
-    assert!(!advice.contains("FAILOVER") && !advice.contains("rebalance"), "{advice}");
+    assert!(!advice.contains("FAILOVER"), "{advice}");
+    assert!(!advice.contains("rebalance"), "{advice}");
+
     assert_eq!(workload.poll(&work, 24).is_due("shard_overloaded"), Some(true));
     assert_eq!(firing(&workload.poll(&USUAL, 4)), [""; 0]);
 }
@@ -49,6 +54,7 @@ fn saturated_replica_does_not_page() {
     let mut workload = Workload::new();
     workload.nodes = vec!["r1"];
     let checked = workload.poll(&with(&HOT, &[Queued(280)]), 5);
+
     assert_eq!(firing(&checked), ["node_slow", "node_saturated"]);
     assert_eq!(describe(&checked, "node_saturated").0, "replica_is_busy");
 }
@@ -57,8 +63,10 @@ fn saturated_replica_does_not_page() {
 fn hot_shard_is_told_from_a_small_cluster_and_from_busy_slots() {
     let mut workload = Workload::new();
     assert_eq!(describe(&workload.poll(&HOT, 10), "node_saturated").0, "shard_is_hot");
+
     measure_slots(&mut workload, &[0.05, 0.04, 0.04]);
     assert_eq!(describe(&workload.poll(&HOT, 1), "node_saturated").0, "many_slots_are_busy");
+
     workload.nodes = vec!["m1", "m2", "m3"];
     assert_eq!(workload.poll(&HOT, 10).findings("node_saturated")[0].situation, "cluster_is_too_small");
 }
@@ -91,6 +99,7 @@ fn steady_load_and_waiting_for_the_disk_are_healthy() {
 fn saturation_ends_only_clearly_below_the_limit() {
     let mut workload = Workload::new();
     assert_eq!(firing(&workload.poll(&[Cpu(0.88)], 5)), [""; 0]);
+
     workload.poll(&HOT, 10);
     assert_eq!(firing(&workload.poll(&[Cpu(0.88)], 5)), ["node_saturated"]);
     assert_eq!(firing(&workload.poll(&[Cpu(0.8)], 5)), [""; 0]);
@@ -103,6 +112,7 @@ fn load_near_the_limit_alerts_although_no_page_is_due() {
     for cpu in [0.97, 0.8].repeat(4) {
         last = workload.poll(&[Calls("eval", 10.0, cpu - 0.02), Cpu(cpu), Queued(280)], 5);
     }
+
     assert_eq!(last.is_due("node_slow"), Some(true));
 }
 
@@ -115,6 +125,7 @@ fn time_of_commands_counts_where_only_cpu_time_is_reported() {
         let text: String = lines.map(|(key, value)| format!("{key}:{value}\r\n")).collect();
         node.info = node.info.clone().map(|_| Arc::new(Info::parse(&text)));
     }));
+
     let checked = workload.poll(&[Calls("eval", 10.0, 0.98), Cpu(0.8)], 5);
     assert!(describe(&checked, "node_saturated").1.starts_with("10.0.0.1:6379 is 98 % busy. EVAL"));
 }
@@ -127,9 +138,12 @@ fn waiting_for_io_threads_is_no_saturation() {
         workload.cluster = workload.cluster.clone().info("m1", "valkey_version", "8.1.1");
         workload.poll(work, 5)
     };
+
     assert_eq!(firing(&poll(&spinning)), [""; 0]);
+
     let exact = |share| with(&spinning, &[Counter("used_active_time_main_thread", share)]);
     assert_eq!(firing(&poll(&exact(0.95))), ["node_saturated"]);
+
     let metrics = samples(&Arc::new(poll(&exact(0.3)).0));
     assert_eq!(metrics.value("rediscluster_node_busy_ratio", &[("redis_node", "10.0.0.1:6379")]), 0.3);
 }
@@ -139,6 +153,7 @@ fn node_that_loads_its_data_is_not_saturated() {
     let mut workload = Workload::new();
     workload.nodes = vec!["r1"];
     workload.cluster = workload.cluster.clone().loading("r1");
+
     assert_eq!(firing(&workload.poll(&[Cpu(1.0), Queued(300)], 6)), [""; 0]);
 }
 
@@ -154,8 +169,11 @@ fn busy_time_is_unknown_in_the_first_poll() {
 fn metrics_leave_out_the_commands_of_monitoring() {
     let work = with(&HOT, &[Calls("info", 1.0, 0.001), Counter("expire_cycle_cpu_milliseconds", 100.0)]);
     let metrics = samples(&Arc::new(change(&work).0));
+
     let node = ("redis_node", "10.0.0.1:6379");
     let command = |name| metrics.find("rediscluster_node_command_time_ratio", &[node, ("command", name)]);
-    assert_eq!(["evalsha", "get", "info"].map(command), [Some(0.72), Some(0.01), None]);
+    assert_eq!(command("evalsha"), Some(0.72));
+    assert_eq!(command("get"), Some(0.01));
+    assert_eq!(command("info"), None);
     assert_eq!(metrics.value("rediscluster_node_activity_time_ratio", &[node, ("activity", "expiry")]), 0.1);
 }

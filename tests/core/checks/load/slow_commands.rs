@@ -17,15 +17,15 @@ fn count(timeline: &mut Timeline, cluster: &Cluster, ids: impl IntoIterator<Item
         timeline.analyzer.analyze_without_replays(&replies).history.loads[0].clone()
     };
 
-    if poll(timeline).is_slow_log_outdated {
+    let before = poll(timeline);
+    if before.is_slow_log_outdated {
         let entry =
             |id: &i64| Reply::Array(vec![Reply::Int(*id), Reply::Int(1), Reply::Int(20_000), Reply::Nil]);
         let reply = Reply::Array(ids.iter().rev().take(32).map(entry).collect());
-        timeline
-            .analyzer
-            .history
-            .add_slow_log(cluster.id("m1"), Ok(parse_slow_log(&reply, None).unwrap().into()));
+        let entries = parse_slow_log(&reply, None).unwrap();
+        timeline.analyzer.history.add_slow_log(cluster.id("m1"), Ok(entries.into()));
     }
+
     poll(timeline).slow_commands
 }
 

@@ -181,7 +181,8 @@ fn joined_point_of_a_chart_is_zero_only_if_both_halves_are() {
         workload.cluster = failed(workload.cluster.clone(), "r3");
         workload.poll(&USUAL, quiet_polls);
         let fine = list_chart_points(&workload.poll(&with(&USUAL, &LOSS), 6));
-        assert!(fine.contains(&json!(0.0)) && fine.contains(&Json::Null), "{fine:?}");
+        assert!(fine.contains(&json!(0.0)), "{fine:?}");
+        assert!(fine.contains(&Json::Null), "{fine:?}");
 
         // A chart has at most 120 points.
         let joined = list_chart_points(&workload.poll(&with(&USUAL, &[Lost(0)]), 100));

@@ -21,13 +21,13 @@ pub(in crate::checks) enum Work {
     Refused(&'static str, &'static str, f64),
     /// The thread runs for this share of the time.
     Cpu(f64),
-    /// It is also busy for this share without running.
+    /// The thread is also busy for this share of the time without running.
     Waits(f64),
     /// Any other counter of INFO grows by so much.
     Counter(&'static str, f64),
     /// The query of the exporter waits for so many milliseconds before it runs.
     Queued(u64),
-    /// Its reply takes so many milliseconds on the way back.
+    /// The reply to the exporter takes so many milliseconds on the way back.
     Delayed(u64),
     /// A PING waits for so many milliseconds longer than usual, until just after the query was sent.
     Ping(u64, Scope),
@@ -43,7 +43,7 @@ pub(in crate::checks) struct Workload {
     pub(in crate::checks) cluster: Cluster,
     /// The nodes that get the work of a poll. The others have the usual one.
     pub(in crate::checks) nodes: Vec<&'static str>,
-    /// By node, field of INFO and key in that field.
+    /// The values of the counters, by node, field of INFO and key in that field.
     counts: BTreeMap<(String, String, &'static str), f64>,
 }
 
@@ -63,7 +63,8 @@ impl Workload {
 
     /// Polls so many times, five seconds apart, and returns the last result.
     pub(in crate::checks) fn poll(&mut self, work: &[Work], polls: usize) -> CheckedPoll {
-        let (mut cluster, mut response_times) = (self.cluster.clone(), Vec::new());
+        let mut cluster = self.cluster.clone();
+        let mut response_times = Vec::new();
         for name in cluster.names() {
             let work = if self.nodes.contains(&name.as_str()) { work } else { &USUAL };
             let mut millis = 1;
@@ -78,6 +79,7 @@ impl Workload {
             }
             response_times.push(Duration::from_millis(millis));
         }
+
         let mut fields: BTreeMap<(&str, &str), Vec<String>> = BTreeMap::new();
         for ((node, field, key), count) in &self.counts {
             let decimals = if field.starts_with("used_") { 6 } else { 0 };
@@ -86,11 +88,16 @@ impl Workload {
         for ((node, field), values) in fields {
             cluster = cluster.info(node, field, &values.join(","));
         }
+
         let mut replies = self.timeline.advance(&cluster).replies();
         for (node, time) in replies.iter_mut().zip(response_times).filter(|(node, _)| node.error.is_none()) {
-            (node.response_time, node.duration) = (Some(time), time);
-            node.command_replies.iter_mut().for_each(|reply| reply.duration = time);
+            node.response_time = Some(time);
+            node.duration = time;
+            for reply in &mut node.command_replies {
+                reply.duration = time;
+            }
         }
+
         let chosen = Vec::from_iter(self.nodes.iter().map(|name| cluster.address(name).to_string()));
         let checked = self.timeline.analyzer.poll_with(&replies, &|node| {
             if chosen.contains(&node.target.to_string()) {
@@ -99,6 +106,7 @@ impl Workload {
                     work.iter().any(|part| matches!(part, Work::WatchedKeys)).then(OwnReads::default);
             }
         });
+
         if polls > 1 { self.poll(work, polls - 1) } else { checked }
     }
 
@@ -106,6 +114,7 @@ impl Workload {
         let mut add = |field: &str, key, rate: f64| {
             *self.counts.entry((node.to_owned(), field.to_owned(), key)).or_default() += 5.0 * rate;
         };
+
         match work {
             Work::Calls(command, calls, share) => {
                 add(&format!("cmdstat_{command}"), "calls=", calls);
@@ -137,15 +146,17 @@ fn add_waits(node: &mut NodeSnapshot, work: &[Work]) {
             node.pings.sent = node.queried_at.0 / 5_000_000 * 19;
             node.pings.lost = lost;
         }
+
         let Work::Ping(millis, scope) = *part else { continue };
         let end = node.queried_at.plus(Duration::from_millis(1));
-        let [start, replied_at] = [millis + 1, millis + 230].map(|it| end.minus(Duration::from_millis(it)));
+        let start = end.minus(Duration::from_millis(millis + 1));
+        let replied_at = end.minus(Duration::from_millis(millis + 230));
         node.pings.sent = node.pings.sent.max(1);
         node.pings.waits.push(Wait { replied_at, start, end, scope });
     }
 }
 
-/// Some work, and more.
+/// Joins two lists of work.
 pub(in crate::checks) fn with(work: &[Work], more: &[Work]) -> Vec<Work> {
     [work, more].concat()
 }

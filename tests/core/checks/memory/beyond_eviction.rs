@@ -35,11 +35,14 @@ fn resident_memory_that_grows_at_maxmemory_is_reported() {
         let polls = watch(seconds, (790..=910).step_by(6).map(|resident| cache(750, resident)));
 
         assert!(polls[5].is_clear(CODE), "as much growth again leaves room");
+
         let checked = polls.last().unwrap();
         let finding = checked.finding(CODE);
         assert!(finding.summary.contains("The resident memory has grown by 120.0 MB"), "{}", finding.summary);
         assert_eq!(finding.situation, "fragmentation");
-        assert!(checked.shown_steps(CODE).iter().all(|step| !step.contains("maxmemory")));
+        let steps = checked.shown_steps(CODE);
+        assert!(!steps.is_empty());
+        assert!(steps.iter().all(|step| !step.contains("maxmemory")));
     }
 }
 
@@ -84,7 +87,7 @@ fn store(used_mb: u64, keys_with_ttl: u64) -> Cluster {
         .info("m1", "db0", &keyspace)
 }
 
-/// The same with so many strings of 64 to 128 bytes in INFO keysizes.
+/// Adds so many strings of 64 to 128 bytes to INFO keysizes of the first primary.
 fn with_small_strings(cluster: Cluster, strings: u64) -> Cluster {
     cluster.info("m1", "db0_distrib_strings_sizes", &format!("64={strings}"))
 }

@@ -28,15 +28,19 @@ fn full_cache_within_the_memory_of_its_host_is_healthy() {
     for policy in ["allkeys-lru", "allkeys-lfu", "allkeys-random"] {
         let cache = with_memory(policy, "8000000000", "8000000000", "8500000000");
         assert!(analyze(&cache).is_clear("memory_exhaustion"), "{policy}");
+
         let mut configured = Analyzer::new();
         configured.setup.limits.host_memory_bytes = Some(10_000_000_000);
         let pod = info_on_all(cache, &[("total_system_memory", "256000000000")]);
         assert!(configured.poll(&pod).is_clear("memory_exhaustion"), "{policy} in a container");
     }
+
     let unlimited = with_memory("allkeys-lru", "0", "8000000000", "8500000000");
     assert_eq!(analyze(&unlimited).findings("memory_exhaustion").len(), 6, "nothing stops its growth");
+
     let too_large = with_memory("allkeys-lru", "12000000000", "8000000000", "8500000000");
     assert_eq!(analyze(&too_large).findings("memory_exhaustion").len(), 6, "maxmemory exceeds the host");
+
     let fragmented = with_memory("allkeys-lru", "8000000000", "8000000000", "9700000000");
     assert_eq!(analyze(&fragmented).findings("memory_exhaustion").len(), 6, "the host has no memory left");
 }
@@ -47,16 +51,17 @@ fn few_keys_with_a_ttl_do_not_prevent_full_memory() {
         let cluster = with_memory("volatile-lru", "1000000000", "997000000", "1000000000");
         info_on_all(cluster, &[("db0", keys)])
     };
+
     let checked = analyze(&full("keys=40000000,expires=1"));
     assert_eq!(checked.findings("memory_exhaustion").len(), 3, "one for each primary");
     assert!(checked.findings("memory_exhaustion")[0].summary.contains("volatile-lru"));
-    assert!(
-        analyze(&full("keys=400,expires=0")).findings("memory_exhaustion")[0]
-            .summary
-            .contains("None of its keys has a TTL")
-    );
+
+    let without_ttl = analyze(&full("keys=400,expires=0"));
+    assert!(without_ttl.findings("memory_exhaustion")[0].summary.contains("None of its keys has a TTL"));
+
     let half = analyze(&full("keys=40000000,expires=20000000"));
     assert!(half.is_clear("memory_exhaustion"), "half of the keys can be evicted");
+
     let elsewhere = info_on_all(full("keys=10,expires=0"), &[("db3", "keys=40000000,expires=30000000")]);
     assert!(analyze(&elsewhere).is_clear("memory_exhaustion"), "keys of all databases count");
 }
@@ -67,7 +72,9 @@ fn buffers_that_displace_the_keys_of_a_cache_are_reported() {
         let cluster = with_memory("allkeys-lru", "1000000000", "1000000000", "1050000000");
         cluster.info("m1", "mem_clients_normal", buffers)
     };
+
     assert!(analyze(&cache("300000000")).is_clear("memory_exhaustion"), "most of the memory has keys");
+
     let checked = analyze(&cache("850000000"));
     let finding = checked.finding("memory_exhaustion");
     assert!(finding.summary.contains("850.0 MB are buffers of clients"), "{}", finding.summary);
@@ -80,13 +87,14 @@ fn memory_that_a_fork_copies_fills_the_host() {
         let cluster = with_memory("noeviction", "0", "5000000000", "5500000000");
         analyze(&cluster.info("m1", "rdb_bgsave_in_progress", "1").info("m1", "current_cow_size", copied))
     };
+
     assert!(saving("500000000").is_clear("memory_exhaustion"));
+
     let checked = saving("4000000000");
     let finding = checked.finding("memory_exhaustion");
-    assert_eq!(
-        ["share", "rss", "copied_pages"].map(|name| evidence(finding, name)),
-        ["0.95", "5.5 GB", "4.0 GB"]
-    );
+    assert_eq!(evidence(finding, "share"), "0.95");
+    assert_eq!(evidence(finding, "rss"), "5.5 GB");
+    assert_eq!(evidence(finding, "copied_pages"), "4.0 GB");
     let parts = "4.0 GB are pages that were copied while 10.0.0.1:6379 is saving its keys";
     assert!(finding.summary.contains(parts), "{}", finding.summary);
     assert!(checked.shown_steps("memory_exhaustion")[0].starts_with("Pause the job"));
@@ -94,11 +102,9 @@ fn memory_that_a_fork_copies_fills_the_host() {
 
 #[test]
 fn finding_about_a_sum_names_its_largest_parts() {
-    let fragmented = with_memory("noeviction", "0", "3000000000", "3100000000").info(
-        "m1",
-        "used_memory_rss",
-        "9000000000",
-    );
+    let fragmented = with_memory("noeviction", "0", "3000000000", "3100000000");
+    let fragmented = fragmented.info("m1", "used_memory_rss", "9000000000");
+
     let checked = analyze(&fragmented.info("m1", "used_memory_dataset", "2900000000"));
     let finding = checked.finding("memory_exhaustion");
     assert!(
@@ -107,6 +113,7 @@ fn finding_about_a_sum_names_its_largest_parts() {
         finding.summary
     );
     assert_eq!(finding.situation, "fragmentation");
+
     let links = healthy().info("m1", "maxclients", "100").info("m1", "cluster_connections", "70");
     let checked = analyze(&links.info("m1", "connected_clients", "20"));
     let summary = &checked.finding("clients_near_limit").summary;
@@ -116,14 +123,17 @@ fn finding_about_a_sum_names_its_largest_parts() {
 #[test]
 fn maxmemory_that_the_host_does_not_have_is_risky() {
     let limited = |limit: &str, resident: &str| with_memory("noeviction", limit, "4000000000", resident);
+
     let too_much = analyze(&limited("64000000000", "6000000000"));
     let settings = evidence(too_much.finding("config_risky"), "settings");
     assert!(settings.contains("limits of 64.0 GB on a host of 10.0 GB"), "{settings}");
+
     assert!(
         analyze(&limited("64000000000", "4200000000")).is_clear_so_far("config_risky"),
         "half of the host is free"
     );
     assert!(analyze(&limited("9000000000", "6000000000")).is_clear_so_far("config_risky"));
+
     let together = at_one_address(limited("5000000000", "1000000000"), "10.1.0.1");
     assert!(evidence(analyze(&together).finding("config_risky"), "settings").contains("limits of 30.0 GB"));
 }
@@ -132,6 +142,7 @@ fn maxmemory_that_the_host_does_not_have_is_risky() {
 fn unknown_memory_limit_is_reported() {
     let pod = with_memory("noeviction", "0", "4200000000", "4400000000");
     let pod = info_on_all(pod, &[("total_system_memory", "256000000000")]);
+
     let checked = analyze(&pod);
     assert!(checked.findings("memory_exhaustion").is_empty(), "it may have 256 GB");
     let finding = checked.finding("config_risky");
@@ -141,21 +152,23 @@ fn unknown_memory_limit_is_reported() {
     let mut configured = Analyzer::new();
     configured.setup.limits.host_memory_bytes = Some(16_000_000_000);
     assert!(configured.poll(&pod).is_clear_so_far("config_risky"), "the limit is configured");
+
     configured.setup.limits.host_memory_bytes = Some(4_294_967_296);
     assert_eq!(configured.poll(&pod).findings("memory_exhaustion").len(), 6);
+
     let limited = on_all(pod, |cluster, name| cluster.setting(name, "maxmemory", "5000000000"));
     assert!(analyze(&limited).is_clear_so_far("config_risky"), "maxmemory is set");
+
     let small = on_all(healthy(), |cluster, name| cluster.setting(name, "maxmemory", "0"));
     assert!(analyze(&small).is_clear_so_far("config_risky"), "little data needs no limit");
 }
 
 /// Every node at the same address, with a port each.
-fn at_one_address(cluster: Cluster, host: &str) -> Cluster {
-    let names = cluster.names();
-    names
-        .iter()
-        .zip(7001..)
-        .fold(cluster, |cluster, (name, port)| cluster.at(name, &Address::new(host, port)))
+fn at_one_address(mut cluster: Cluster, host: &str) -> Cluster {
+    for (name, port) in cluster.names().iter().zip(7001..) {
+        cluster = cluster.at(name, &Address::new(host, port));
+    }
+    cluster
 }
 
 #[test]
@@ -166,6 +179,7 @@ fn impossible_memory_limits_do_not_hide_a_full_host() {
         ("total_system_memory", "1000000000"),
     ];
     let cluster = info_on_all(at_one_address(Cluster::healthy(3, 0), "127.0.0.1"), &fields);
+
     assert_eq!(evidence(analyze(&cluster).finding("memory_exhaustion"), "share"), "0.90");
 }
 
@@ -176,6 +190,7 @@ fn machines_behind_one_nat_address_are_not_one_host() {
     let forwarded = on_all(one_address.clone(), |cluster, name| {
         cluster.setting(name, "cluster-announce-ip", "203.0.113.7")
     });
+
     let checked = analyze(&forwarded);
     assert!(checked.findings("memory_exhaustion").is_empty(), "30 % of each machine");
     assert!(
@@ -185,12 +200,15 @@ fn machines_behind_one_nat_address_are_not_one_host() {
     );
     assert!(checked.findings("failure_domain_risk").is_empty());
     assert!(checked.unknown("failure_domain_risk").contains("203.0.113.7"));
+
     let sizes = forwarded.clone().info("m1", "total_system_memory", "16000000000");
     assert!(analyze(&sizes).is_clear("memory_exhaustion"), "one machine has one size");
+
     let silent = on_all(one_address.clone(), |cluster, name| {
         cluster.refuse(name, CommandId::ConfigGet, "NOPERM no permissions")
     });
     assert!(analyze(&silent).findings("memory_exhaustion").is_empty(), "settings are not known");
+
     let full = info_on_all(forwarded, &[("used_memory_rss", "9000000000")]);
     assert_eq!(analyze(&full).findings("memory_exhaustion").len(), 6, "each machine is full by itself");
 
@@ -240,6 +258,7 @@ fn impossible_dataset_size_is_unknown() {
         _ => cluster.info(name, "used_memory_dataset", "190000000"),
     });
     assert!(analyze(&large).is_clear_so_far("load_imbalanced"));
+
     let beyond_used = healthy().info("m1", "used_memory_dataset", "900000000000");
     assert!(analyze(&beyond_used).is_clear_so_far("load_imbalanced"));
 }
@@ -249,17 +268,26 @@ fn keys_of_all_databases_count() {
     let keys = |cluster: Cluster, name: &str, count: u64| {
         cluster.info(name, "db0", "keys=5,expires=0").info(name, "db1", &format!("keys={count},expires=0"))
     };
-    let even =
-        ["m1", "m2", "m3"].iter().fold(healthy().server(Server::Valkey9), |c, name| keys(c, name, 200_000));
+
+    let mut even = healthy().server(Server::Valkey9);
+    for name in ["m1", "m2", "m3"] {
+        even = keys(even, name, 200_000);
+    }
     assert!(analyze(&even).is_clear_so_far("load_imbalanced"));
+
     let hot = analyze(&keys(even.clone(), "m2", 900_000));
     assert!(hot.finding("load_imbalanced").summary.contains("keys"), "db1 of m2 has most of the keys");
 
     // COUNTKEYSINSLOT counts one database: 0 keys of the slot in db0 do not mean that nothing is left to move.
     let half = healthy().info("m2", "used_memory", "700000000").info("m1", "used_memory", "900000000");
     let half = half.info("m1", "used_memory_dataset", "890000000").info("m1", "db0", "keys=0,expires=0");
-    let moving = (0..2000).fold(half, |cluster, slot| cluster.open_slot(slot, "m1", "m2"));
-    let moving = (0..2000).fold(moving, |cluster, slot| cluster.key_count("m1", slot, 0));
+    let mut moving = half;
+    for slot in 0..2000 {
+        moving = moving.open_slot(slot, "m1", "m2");
+    }
+    for slot in 0..2000 {
+        moving = moving.key_count("m1", slot, 0);
+    }
     let moving = moving.info("m1", "db1", "keys=1000000,expires=0");
     assert_eq!(analyze(&moving).findings("migration_unsafe").len(), 1);
 }

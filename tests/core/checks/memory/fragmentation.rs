@@ -18,6 +18,7 @@ fn fragmented_memory_is_reported() {
     let outside = with_fragmentation("2.50", "300000000").info("m1", "rss_overhead_bytes", "290000000");
     let checked = poll_once(&outside);
     assert_eq!(checked.firing_of(&NODE_CHECKS), ["fragmentation_high", "fragmentation_elevated"]);
+
     let finding = checked.finding("fragmentation_high");
     assert_eq!(
         finding.headline,
@@ -27,12 +28,14 @@ fn fragmented_memory_is_reported() {
     assert!(finding.details().starts_with("290.0 MB are outside the allocator, "));
     assert!(finding.summary.ends_with(end), "{}", finding.summary);
     assert_eq!(*find_evidence(finding, "lost_limit"), EvidenceValue::Bytes(100_000_000));
+
     let inside = with_fragmentation("2.50", "300000000").info("m1", "allocator_frag_bytes", "280000000");
     let remedy = "between objects: active defragmentation helps";
     assert_eq!(
         *find_evidence(poll_once(&inside).finding("fragmentation_high"), "remedy"),
         EvidenceValue::from(remedy)
     );
+
     let blind = inside.info("m1", "allocator_frag_bytes", "0").info("m1", "allocator_active", "299000000");
     let remedy = "between objects; this build cannot defragment: fail over, then restart it";
     assert_eq!(
@@ -43,29 +46,26 @@ fn fragmented_memory_is_reported() {
     let split = with_fragmentation("2.50", "300000000").info("m1", "allocator_frag_bytes", "300000000");
     let libc = poll_once(&split.clone().info("m1", "mem_allocator", "libc"));
     assert_eq!(*find_evidence(libc.finding("fragmentation_high"), "remedy"), EvidenceValue::from(remedy));
+
     let running = poll_once(&split.info("m1", "active_defrag_running", "12"));
     let remedy = "between objects: active defragmentation is reducing it";
     assert_eq!(*find_evidence(running.finding("fragmentation_high"), "remedy"), EvidenceValue::from(remedy));
 
-    assert_eq!(
-        poll_once(&with_fragmentation("1.40", "110000000")).firing_of(&NODE_CHECKS),
-        ["fragmentation_elevated"]
-    );
-    assert_eq!(
-        poll_once(&with_fragmentation("4.60", "15000000")).firing_of(&NODE_CHECKS),
-        [""; 0],
-        "an empty node"
-    );
+    let elevated = with_fragmentation("1.40", "110000000");
+    assert_eq!(poll_once(&elevated).firing_of(&NODE_CHECKS), ["fragmentation_elevated"]);
+
+    let empty = with_fragmentation("4.60", "15000000");
+    assert_eq!(poll_once(&empty).firing_of(&NODE_CHECKS), [""; 0], "an empty node");
+
     let large = with_fragmentation("1.60", "150000000").info("m1", "used_memory", "1600000000");
     let large = large.info("m1", "maxmemory", "0");
     assert_eq!(poll_once(&large).firing_of(&NODE_CHECKS), [""; 0], "less than 10 % of the used memory");
+
     for busy in ["rdb_bgsave_in_progress", "aof_rewrite_in_progress", "slot_migration_fork_in_progress"] {
-        assert_eq!(
-            poll_once(&with_fragmentation("2.50", "300000000").info("m1", busy, "1")).firing_of(&NODE_CHECKS),
-            [""; 0],
-            "{busy}"
-        );
+        let forking = with_fragmentation("2.50", "300000000").info("m1", busy, "1");
+        assert_eq!(poll_once(&forking).firing_of(&NODE_CHECKS), [""; 0], "{busy}");
     }
+
     let saving = Cluster::healthy(1, 0).info("m1", "rdb_bgsave_in_progress", "1");
     assert!(poll_once(&saving).unknown("fragmentation_high").contains("child process"));
     assert!(poll_once(&saving).unknown("fragmentation_elevated").contains("child process"));
@@ -81,24 +81,26 @@ fn with_gaps() -> Cluster {
 fn assert_cause(checked: &CheckedPoll, words: &str, first_step: &str) {
     let details = checked.finding(CODE).details();
     let steps = checked.shown_steps(CODE);
-    assert!(details.contains(words) && steps[0].starts_with(first_step), "{details}\n{steps:#?}");
+    assert!(details.contains(words), "{details}\n{steps:#?}");
+    assert!(steps[0].starts_with(first_step), "{details}\n{steps:#?}");
     assert!(checked.firing().contains(&CODE));
 }
 
 /// Polls a node with gaps for three minutes. In each poll, defragmentation moves so many of 1,000 objects and closes so many bytes.
 fn defragment(cluster: Cluster, hits: u64, closed: u64) -> CheckedPoll {
-    let (cluster, mut timeline) = (cluster.setting("m1", "activedefrag", "yes"), Timeline::new());
-    let polls = (1..=36).map(|poll| {
-        let fields = [
-            ("active_defrag_hits", 9_000_000 + poll * hits),
-            ("active_defrag_misses", poll * (1000 - hits)),
-            ("allocator_frag_bytes", 280_000_000 - poll * closed),
-        ];
-        let set =
-            |cluster: Cluster, (field, value): &(&str, u64)| cluster.info("m1", field, &value.to_string());
-        timeline.poll(&fields.iter().fold(cluster.clone(), set), 1)
-    });
-    polls.fold(None, |_, checked| Some(checked)).unwrap()
+    let cluster = cluster.setting("m1", "activedefrag", "yes");
+    let mut timeline = Timeline::new();
+
+    let mut last = None;
+    for poll in 1..=36 {
+        let cluster = cluster
+            .clone()
+            .info("m1", "active_defrag_hits", &(9_000_000 + poll * hits).to_string())
+            .info("m1", "active_defrag_misses", &(poll * (1000 - hits)).to_string())
+            .info("m1", "allocator_frag_bytes", &(280_000_000 - poll * closed).to_string());
+        last = Some(timeline.poll(&cluster, 1));
+    }
+    last.unwrap()
 }
 
 #[test]
@@ -107,11 +109,9 @@ fn details_name_the_place_of_the_memory_and_why_it_stays() {
     let with_scripts = |count| lost("rss_overhead_bytes").info("m1", "number_of_cached_scripts", count);
     let fallen = with_gaps().info("m1", "used_memory_peak", "480000000");
     let on = with_gaps().setting("m1", "activedefrag", "yes");
-    let futile = on.clone().info("m1", "active_defrag_misses", "900000").info(
-        "m1",
-        "active_defrag_key_misses",
-        "90000",
-    );
+    let futile = on.clone().info("m1", "active_defrag_misses", "900000");
+    let futile = futile.info("m1", "active_defrag_key_misses", "90000");
+
     for (cluster, words, first_step) in [
         (with_gaps(), "gaps between objects stay. Probably values were replaced", "Turn on"),
         (
@@ -158,6 +158,7 @@ fn details_name_the_place_of_the_memory_and_why_it_stays() {
 #[test]
 fn running_defragmentation_is_judged_by_its_last_minute() {
     let running = |percent| with_gaps().info("m1", "active_defrag_running", percent);
+
     assert_cause(
         &defragment(running("25"), 300, 1_000_000),
         "is closing 244.0 MB of gaps between objects at 200.0 kB/s",
@@ -166,6 +167,7 @@ fn running_defragmentation_is_judged_by_its_last_minute() {
     assert_cause(&defragment(running("25"), 1, 0), "runs without effect", "Find the memory");
     assert_cause(&defragment(running("0"), 1, 0), "runs without effect", "Find the memory");
     assert_cause(&defragment(running("25"), 300, 0), "have not shrunk in", "Let");
+
     let slow = defragment(running("2"), 300, 1000);
     assert_cause(&slow, "runs with 2 % of the CPU time, but is too slow", "Give");
     let set = |value| format!("redis-cli -h 10.0.0.1 -p 6379 CONFIG SET active-defrag-cycle-min {value}");
@@ -174,15 +176,15 @@ fn running_defragmentation_is_judged_by_its_last_minute() {
 
 #[test]
 fn saves_that_never_pause_are_the_cause_where_defragmentation_is_on() {
-    let saving = Cluster::healthy(1, 0).info("m1", "rdb_bgsave_in_progress", "1");
-    let saving = saving.info("m1", "mem_fragmentation_ratio", "2.50").info(
-        "m1",
-        "mem_fragmentation_bytes",
-        "300000000",
-    );
-    let saving = saving.info("m1", "allocator_frag_bytes", "280000000");
+    let saving = Cluster::healthy(1, 0)
+        .info("m1", "rdb_bgsave_in_progress", "1")
+        .info("m1", "mem_fragmentation_ratio", "2.50")
+        .info("m1", "mem_fragmentation_bytes", "300000000")
+        .info("m1", "allocator_frag_bytes", "280000000");
     assert!(Timeline::new().poll(&saving, 36).findings(CODE).is_empty());
-    let (on, mut timeline) = (saving.setting("m1", "activedefrag", "yes"), Timeline::new());
+
+    let on = saving.setting("m1", "activedefrag", "yes");
+    let mut timeline = Timeline::new();
     assert!(timeline.poll(&on, 20).findings(CODE).is_empty());
     assert_cause(&timeline.poll(&on, 16), "pauses while a child process saves", "Find out what starts");
 }

@@ -13,8 +13,11 @@ const FULL: &str = "memory_exhaustion";
 const MB: u64 = 1_000_000;
 
 /// Sets fields of INFO of the first primary, in MB.
-fn with_sizes(cluster: Cluster, sizes: &[(&str, u64)]) -> Cluster {
-    sizes.iter().fold(cluster, |cluster, (field, size)| cluster.info("m1", field, &(size * MB).to_string()))
+fn with_sizes(mut cluster: Cluster, sizes: &[(&str, u64)]) -> Cluster {
+    for (field, size) in sizes {
+        cluster = cluster.info("m1", field, &(size * MB).to_string());
+    }
+    cluster
 }
 
 /// The first primary uses 950 MB of 1 GB.
@@ -22,7 +25,7 @@ fn full(sizes: &[(&str, u64)]) -> Cluster {
     with_sizes(with_sizes(Cluster::healthy(3, 1), &[("used_memory", 950)]), sizes)
 }
 
-/// These keys take 900 MB of it.
+/// The first primary is full, and so many keys take 900 MB of its memory.
 fn full_of_keys(keys: u64) -> Cluster {
     full(&[("used_memory_dataset", 900)]).info("m1", "db0", &format!("keys={keys},expires=0"))
 }
@@ -31,7 +34,7 @@ fn without_free_memory(cluster: Cluster) -> Cluster {
     with_sizes(cluster, &[("used_memory_rss", 900), ("total_system_memory", 1130)])
 }
 
-/// A poll in which each node reports this about slot 3300.
+/// A poll in which each node reports these keys and this memory for slot 3300.
 fn analyze_with_slot(cluster: &Cluster, keys: u64, memory_bytes: Option<u64>) -> CheckedPoll {
     let mut analyzer = Analyzer::new();
     analyzer.add_to_snapshot = Some(Box::new(move |snapshot| {
@@ -55,13 +58,16 @@ fn each_kind_of_buffer_is_named_under_every_policy() {
         ("mem_cluster_links", "buffers of the cluster bus", "SET cluster-link-sendbuf-limit 20000000"),
         ("used_memory_scripts", "cached scripts", "SCRIPT FLUSH"),
     ];
+
     for (field, words, command) in kinds {
         for policy in ["noeviction", "volatile-lru", "allkeys-lru"] {
             let cluster = full(&[(field, 850)]).info("m1", "repl_backlog_size", "850000000");
             let checked = analyze(&cluster.info("m1", "maxmemory_policy", policy));
+
             assert_summary_ends(&checked, &format!(" MB are {words}."));
             let commands = commands(&checked, FULL).join("\n");
-            assert!(commands.contains(command) && !commands.contains("SET maxmemory"), "{commands}");
+            assert!(commands.contains(command), "{commands}");
+            assert!(!commands.contains("SET maxmemory"), "{commands}");
         }
     }
 }
@@ -69,11 +75,14 @@ fn each_kind_of_buffer_is_named_under_every_policy() {
 #[test]
 fn bus_link_that_does_not_drain_is_the_cause() {
     let cluster = full(&[("mem_cluster_links", 850)]);
+
     let checked = PollSequence::default().poll_with(&cluster, |_, snapshot| {
         let links = snapshot.bus_links.as_mut().unwrap();
-        (links.buffer_used, links.buffer_used_max) = (850 * MB, 849 * MB);
+        links.buffer_used = 850 * MB;
+        links.buffer_used_max = 849 * MB;
         links.slowest_peer = Some(cluster.id("m2"));
     });
+
     let summary = &checked.finding(FULL).summary;
     assert!(summary.contains("%. The cluster bus link from 10.0.0.1:6379 to 10.0.0.2:6379 does not drain."));
     checked.assert_steps(
@@ -86,11 +95,13 @@ fn bus_link_that_does_not_drain_is_the_cause() {
 fn several_kinds_are_named_by_size() {
     let sizes = [("mem_clients_normal", 150), ("mem_cluster_links", 190), ("mem_replication_backlog", 100)];
     let checked = analyze(&full(&sizes));
+
     assert_eq!(
         evidence(checked.finding(FULL), "buffers"),
         "cluster_bus: 190.0 MB, clients: 150.0 MB, backlog: 100.0 MB"
     );
     assert_eq!(checked.finding(FULL).situation, "bus_buffers");
+
     assert_eq!(evidence(analyze(&full(&sizes[..1])).finding(FULL), "buffers"), "", "they are not the reason");
 }
 
@@ -100,13 +111,16 @@ fn buffers_for_replicas_and_the_aof_fill_only_the_host() {
         ("mem_clients_slaves", "buffers for replicas", "replica_buffers"),
         ("mem_aof_buffer", "the AOF buffer", "aof_buffer"),
     ];
+
     for (field, words, situation) in kinds {
         let buffer =
             [(field, 700), ("mem_not_counted_for_evict", 700), ("mem_total_replication_buffers", 701)];
         let host = with_sizes(full(&buffer), &[("used_memory_rss", 950), ("total_system_memory", 1000)]);
+
         let checked = analyze(&host);
         assert_summary_ends(&checked, &format!("700.0 MB are {words}."));
         assert_eq!(checked.finding(FULL).situation, situation);
+
         let node = analyze(&with_sizes(full(&buffer), &[("used_memory", 1650)]));
         assert_eq!(evidence(node.finding(FULL), "buffers"), "");
     }
@@ -118,6 +132,7 @@ fn few_huge_keys_are_named_and_listed() {
     assert_summary_ends(&checked, "Big keys fill it: 83 keys take 900.0 MB.");
     checked.assert_steps(FULL, &["Make room", "Find the largest keys"]);
     assert!(commands(&checked, FULL).last().unwrap().contains(" --memkeys "));
+
     let other_database = analyze(&full_of_keys(1).info("m1", "db3", "keys=5,expires=0"));
     assert!(commands(&other_database, FULL).last().unwrap().contains("-n 3 "));
 }
@@ -145,6 +160,7 @@ fn slot_that_fills_a_node_is_named_and_gets_no_plan() {
     let by_keys = analyze_with_slot(&cluster, 810_000, None);
     assert_summary_ends(&by_keys, "One slot fills it: slot 3300 has 90 % of its keys.");
     assert!(commands(&by_keys, FULL).last().unwrap().ends_with("GETKEYSINSLOT 3300 10"));
+
     assert_summary_ends(&analyze_with_slot(&cluster, 200, Some(720 * MB)), "slot 3300 has 80 % of its data.");
     assert_summary_ends(&analyze_with_slot(&full_of_keys(3), 3, None), "slot 3300 has 100 % of its keys.");
     assert_summary_ends(&analyze_with_slot(&full_of_keys(3), 2, None), "3 keys take 900.0 MB.");
@@ -153,14 +169,17 @@ fn slot_that_fills_a_node_is_named_and_gets_no_plan() {
 
 #[test]
 fn key_count_shows_the_slot_until_it_is_outdated() {
-    let (mut analyzer, cluster) = (Analyzer::new(), full_of_keys(900_000));
+    let mut analyzer = Analyzer::new();
+    let cluster = full_of_keys(900_000);
     let mut replies = cluster.replies();
     let keys_by_slot = vec![(7, 90_000), (3300, 810_000)];
     replies[0].full_key_count = Ok(KeyCount { total_keys: 900_000, slots: SlotSet::all(), keys_by_slot });
     analyzer.replies(&replies);
+
     let later = analyzer.poll(&cluster.later(Duration::from_secs(40)));
     assert_summary_ends(&later, "slot 3300 has 90 % of its keys.");
     assert!(!later.0.history.nodes_to_count.contains(&later.0.view.members[0].id));
+
     let grown = full_of_keys(2_000_000).later(Duration::from_secs(45));
     let outdated = analyzer.poll(&grown);
     assert_summary_ends(&outdated, "refuses writes when full.");
@@ -176,6 +195,7 @@ fn full_node_gets_only_a_plan_that_is_measured() {
             .find_map(|line| Some(line.split_once("rebalance --by ")?.1.to_owned()))
             .unwrap_or_default()
     };
+
     let many = without_free_memory(full_of_keys(900_000));
     assert_eq!(plan(analyze_with_slot(&many, 200, Some(MB))), "memory 10.0.0.1:6379");
     assert_eq!(plan(analyze_with_slot(&many, 200, None)), "keys 10.0.0.1:6379");

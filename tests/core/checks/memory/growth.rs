@@ -4,10 +4,14 @@ use crate::checks::polls::healthy;
 use crate::checks::timeline::Timeline;
 use crate::common::scenario::{CheckedPoll, commands};
 
-/// Polls a primary with 1000 MB twice: with its MB in use, its MB of buffers, and its thousands of keys, all and with a TTL.
+/// Polls a primary with 1000 MB in two states, one after the other.
+///
+/// A state is `[MB in use, MB of buffers, thousands of keys, thousands of keys with a TTL]`.
 fn grow(policy: &str, states: [[u64; 4]; 2]) -> CheckedPoll {
     let mut timeline = Timeline::new();
-    let [_, last] = states.map(|[used, buffers, keys, expiring]| {
+
+    let mut last = None;
+    for [used, buffers, keys, expiring] in states {
         let cluster = healthy()
             .info("m1", "maxmemory", "1000000000")
             .info("m1", "maxmemory_policy", policy)
@@ -15,9 +19,9 @@ fn grow(policy: &str, states: [[u64; 4]; 2]) -> CheckedPoll {
             .info("m1", "used_memory_dataset", &format!("{}000000", used - buffers))
             .info("m1", "mem_clients_normal", &format!("{buffers}000000"))
             .info("m1", "db0", &format!("keys={keys}000,expires={expiring}000,avg_ttl=0"));
-        timeline.poll(&cluster, 5)
-    });
-    last
+        last = Some(timeline.poll(&cluster, 5));
+    }
+    last.unwrap()
 }
 
 #[test]
@@ -45,13 +49,14 @@ fn names_what_grows_and_looks_for_large_keys_only_if_they_can_be_the_cause() {
         ),
     ] {
         let checked = grow(policy, [[800, 1, 800, 400], now]);
+
         let summary = &checked.finding("memory_exhaustion").summary;
         assert!(summary.contains(words), "{summary}");
+
         let commands = commands(&checked, "memory_exhaustion").concat();
-        assert!(
-            ["RANDOMKEY", "--memkeys"].iter().all(|it| commands.contains(it) == (*it == command)),
-            "{commands}"
-        );
+        for candidate in ["RANDOMKEY", "--memkeys"] {
+            assert_eq!(commands.contains(candidate), candidate == command, "{commands}");
+        }
     }
 }
 

@@ -68,13 +68,16 @@ impl Cache {
                 *self.counters.entry(counter).or_default() += growth * self.keys_per_request;
             }
         }
+
         let mut cluster = self.cluster.clone();
         for ((name, field), count) in &self.counters {
             cluster = cluster.info(name, field, &count.to_string());
         }
+
         if self.is_replayed {
             return self.timeline.poll(&cluster, 1);
         }
+
         let cluster = self.timeline.advance(&cluster);
         let Analyzer { setup, history, .. } = &mut self.timeline.analyzer;
         let result = poll_result::analyze(setup, &cluster.replies(), history, cluster.time(), Duration::ZERO);
@@ -88,7 +91,8 @@ impl Cache {
         let end = self.timeline.seconds + seconds;
         loop {
             let checked = self.poll(applications);
-            let (at, state) = (self.timeline.seconds, checked.check_state(CODE));
+            let at = self.timeline.seconds;
+            let state = checked.check_state(CODE);
             assert_eq!(state.findings().len(), count, "{applications:?}, after {at} s: {state:?}");
             if at >= end {
                 return checked;
@@ -104,9 +108,13 @@ impl Cache {
     /// Polls until there are so many findings, for so many seconds at most.
     #[track_caller]
     fn await_findings(&mut self, count: usize, seconds: u64, applications: &[Reads]) -> CheckedPoll {
-        let found =
-            (0..seconds / 5).map(|_| self.poll(applications)).find(|it| it.findings(CODE).len() == count);
-        found.unwrap_or_else(|| panic!("{applications:?}: not {count} findings within {seconds} s"))
+        for _ in 0..seconds / 5 {
+            let checked = self.poll(applications);
+            if checked.findings(CODE).len() == count {
+                return checked;
+            }
+        }
+        panic!("{applications:?}: not {count} findings within {seconds} s")
     }
 }
 
@@ -132,10 +140,13 @@ fn collapse_is_found_within_two_minutes_and_lasts_until_the_hit_rate_is_back() {
     cache.await_findings(1, 120, &[(100.0, 0.4)]);
     let checked = cache.assert_findings(1, 4500, &[(100.0, 0.4)]);
     assert_eq!(checked.is_due(CODE), Some(true));
+
     let finding = checked.finding(CODE);
     assert!(finding.summary.contains("keys/s evicted by 10.0.0.1:6379, at its maxmemory of 1.0 GB"));
     let ratio = |name| evidence(finding, name).parse::<f64>().unwrap();
-    assert!((ratio("hit_rate") - 0.4).abs() < 0.02 && (ratio("hit_rate_before") - 0.9).abs() < 0.02);
+    assert!((ratio("hit_rate") - 0.4).abs() < 0.02);
+    assert!((ratio("hit_rate_before") - 0.9).abs() < 0.02);
+
     cache.await_findings(0, 150, &[(100.0, 0.9)]);
     cache.assert_quiet(600, &[(100.0, 0.9)]);
     cache.await_findings(1, 120, &[(100.0, 0.4)]);
@@ -165,6 +176,7 @@ fn small_decrease_and_few_reads_take_longer_and_do_not_flap() {
     for (rate, after, seconds) in [(30.0, 0.82, 300), (0.2, 0.3, 600)] {
         let mut cache = Cache::new(7);
         cache.assert_quiet(900, &[(rate, 0.9)]);
+
         cache.await_findings(1, seconds, &[(rate, after)]);
         assert_eq!(cache.assert_findings(1, 1200, &[(rate, after)]).is_due(CODE), Some(true));
     }
@@ -203,6 +215,7 @@ fn batch_job_that_reads_cold_keys_is_a_finding_only_if_other_reads_suffer_or_it_
     let mut cache = Cache::warm();
     cache.assert_quiet(1200, &with_job);
     cache.assert_quiet(900, &[(100.0, 0.9)]);
+
     Cache::warm().await_findings(1, 1900, &with_job);
     Cache::warm().await_findings(1, 135, &[(100.0, 0.2), (400.0, 0.0)]);
 }
@@ -223,9 +236,13 @@ fn reads_from_a_replica_count_for_its_primary() {
 #[test]
 fn past_of_the_shard_survives_a_failover_and_a_restart_of_its_primary() {
     let mut cache = Cache { is_replayed: true, ..Cache::warm() };
-    (cache.cluster, cache.primary, cache.reader) = (cache.cluster.promote("r1"), "r1", "r1");
+    cache.cluster = cache.cluster.promote("r1");
+    cache.primary = "r1";
+    cache.reader = "r1";
+
     let checked = cache.await_findings(1, 120, &[(100.0, 0.4)]);
     assert_eq!(*checked.finding(CODE).subject.nodes[0], label(&cache.cluster, "r1"));
+
     cache.cluster = cache.cluster.info("r1", "run_id", "restarted");
     cache.counters.retain(|(name, _), _| *name != "r1");
     cache.assert_findings(1, 300, &[(100.0, 0.4)]);
@@ -236,9 +253,11 @@ fn state_file_keeps_the_usual_hit_rate_and_an_open_finding() {
     let mut cache = Cache::warm();
     cache.timeline.restart(30);
     cache.await_findings(1, 135, &[(100.0, 0.4)]);
+
     cache.timeline.restart(30);
     cache.await_findings(1, 10, &[(100.0, 0.4)]);
     assert_eq!(cache.assert_findings(1, 900, &[(100.0, 0.4)]).is_due(CODE), Some(true));
+
     cache.timeline.restart(3600);
     cache.assert_quiet(300, &[(100.0, 0.4)]);
 }
@@ -284,10 +303,8 @@ fn reads_of_the_client_that_caused_a_mass_eviction_do_not_hide_it() {
         let mut cache = lose_keys(7_000);
         cache.poll(&[(20.0, 0.6), burst]);
         let checked = cache.await_findings(1, 20, &[(20.0, 0.3)]);
-        assert!(
-            evidence(checked.finding(CODE), "hit_rate_before").parse::<f64>().unwrap() > 0.9,
-            "{burst:?}"
-        );
+        let before: f64 = evidence(checked.finding(CODE), "hit_rate_before").parse().unwrap();
+        assert!(before > 0.9, "{burst:?}");
 
         let mut cache = lose_keys(7_000);
         cache.poll(&[(20.0, 0.99), burst]);
@@ -310,22 +327,26 @@ fn evict_in_polls(keys_per_poll: u64, polls: Polls<'_>) -> Cache {
     let usual = with_keys(cache.cluster.clone(), &["m1", "r1"], 10_000);
     cache.cluster = usual.clone();
     cache.assert_quiet(20, &[(20.0, 0.99)]);
+
     let mut keys = 10_000;
     for fields in polls {
         keys -= keys_per_poll;
         *cache.counters.entry(("m1", "evicted_keys")).or_default() += keys_per_poll;
-        let rest = with_keys(usual.clone(), &["m1", "r1"], keys).info(
-            "m1",
-            "used_memory",
-            &(keys * 20_000).to_string(),
-        );
-        cache.cluster =
-            fields.iter().fold(rest.clone(), |it, (field, value)| it.info("m1", field, &value.to_string()));
+
+        let used_memory = (keys * 20_000).to_string();
+        let rest = with_keys(usual.clone(), &["m1", "r1"], keys).info("m1", "used_memory", &used_memory);
+        let mut during = rest.clone();
+        for (field, value) in *fields {
+            during = during.info("m1", field, &value.to_string());
+        }
+        cache.cluster = during;
         cache.poll(&[(20.0, keys as f64 / 10_000.0)]);
-        // A limit stays as it is.
-        let limit = fields.iter().find(|(field, _)| *field == "maxmemory");
-        cache.cluster =
-            limit.map_or(rest.clone(), |(field, value)| rest.info("m1", field, &value.to_string()));
+
+        // Of the fields of this poll, only a changed maxmemory lasts.
+        cache.cluster = match fields.iter().find(|(field, _)| *field == "maxmemory") {
+            Some((field, value)) => rest.info("m1", field, &value.to_string()),
+            None => rest,
+        };
     }
     cache
 }
@@ -349,18 +370,17 @@ fn mass_eviction_keeps_its_cause_after_the_cause_has_gone() {
         (&[&[("used_memory", 1_000_000_000)]], "a big key or larger values", "memory_is_free_again"),
         (&[&[]], "buffers of clients, a script or a big key", "memory_is_free_again"),
     ];
+
     for (polls, cause, situation) in cases {
         let mut cache = evict_in_polls(7_000, polls);
         cache.await_findings(1, 20, &[(20.0, 0.3)]);
         let checked = cache.assert_findings(1, 20, &[(20.0, 0.3)]);
+
         let finding = checked.finding(CODE);
-        let sentence = format!("70 % of the keys evicted by 10.0.0.1:6379, because {cause}");
-        assert!(
-            finding.summary.starts_with(&sentence.replace(", because", ". That is because")),
-            "{}",
-            finding.summary
-        );
-        assert_eq!((finding.situation, count_mass_evictions(&checked)), (situation, 1));
+        let sentence = format!("70 % of the keys evicted by 10.0.0.1:6379. That is because {cause}");
+        assert!(finding.summary.starts_with(&sentence), "{}", finding.summary);
+        assert_eq!(finding.situation, situation);
+        assert_eq!(count_mass_evictions(&checked), 1);
         assert!(checked.firing().contains(&CODE));
     }
 }
@@ -369,14 +389,12 @@ fn mass_eviction_keeps_its_cause_after_the_cause_has_gone() {
 fn gradual_mass_eviction_is_one_event_that_a_state_file_keeps() {
     let mut cache = evict_in_polls(500, &[BUFFERS; 12]);
     cache.assert_findings(1, 20, &[(20.0, 0.4)]);
+
     cache.timeline.restart(30);
     let checked = cache.await_findings(1, 20, &[(20.0, 0.4)]);
-    assert!(
-        checked
-            .finding(CODE)
-            .summary
-            .starts_with("60 % of the keys evicted by 10.0.0.1:6379. That is because buffers of clients")
-    );
+
+    let beginning = "60 % of the keys evicted by 10.0.0.1:6379. That is because buffers of clients";
+    assert!(checked.finding(CODE).summary.starts_with(beginning));
     assert_eq!(count_mass_evictions(&checked), 1);
     assert!(commands(&checked, CODE)[0].contains("CONFIG SET maxmemory-clients"));
 }

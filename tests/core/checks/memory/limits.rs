@@ -12,6 +12,7 @@ use crate::common::simulated_cluster::Cluster;
 fn memory_near_maxmemory_is_reported() {
     let full = healthy().info("m2", "used_memory", "900013472");
     let checked = poll_once(&full);
+
     assert_eq!(checked.firing_of(&NODE_CHECKS), ["memory_exhaustion"]);
     let finding = checked.finding("memory_exhaustion");
     assert_eq!(
@@ -28,18 +29,21 @@ fn memory_near_maxmemory_is_reported() {
 
     let cache = full.clone().info("m2", "maxmemory_policy", "allkeys-lru");
     assert!(poll_once(&cache).is_clear("memory_exhaustion"), "caches are always near maxmemory");
+
     let buffers = full.clone().info("m2", "mem_not_counted_for_evict", "200000000");
     assert!(poll_once(&buffers).is_clear("memory_exhaustion"), "maxmemory ignores replica buffers");
-    assert!(
-        poll_once(&healthy().info("r2", "used_memory", "900000000")).is_clear("memory_exhaustion"),
-        "a replica"
-    );
+
+    let replica = healthy().info("r2", "used_memory", "900000000");
+    assert!(poll_once(&replica).is_clear("memory_exhaustion"), "a replica");
+
     let volatile = full.info("m2", "maxmemory_policy", "volatile-lru");
     let with_ttl = volatile.clone().info("m2", "db0", "keys=9,expires=4");
     assert!(poll_once(&with_ttl).is_clear("memory_exhaustion"), "keys with a TTL can be evicted");
+
     let eternal =
         volatile.info("m2", "db0", "keys=9,expires=0").info("m2", "db0_distrib_strings_sizes", "1=9");
     assert_eq!(poll_once(&eternal).firing_of(&NODE_CHECKS), ["memory_exhaustion"]);
+
     let mute = Cluster::healthy(1, 0).info("m1", "used_memory", "");
     assert!(poll_once(&mute).unknown("memory_exhaustion").contains("does not report its memory"));
 }
@@ -47,13 +51,17 @@ fn memory_near_maxmemory_is_reported() {
 #[test]
 fn exhausted_memory_of_a_host_is_reported() {
     let crowd = |rss: &str, one_host: bool| {
-        let names = healthy().names();
-        names.iter().zip(1..).fold(healthy(), |cluster, (name, port)| {
-            let cluster = cluster.info(name, "maxmemory", "0").info(name, "used_memory_rss", rss);
-            let cluster = cluster.info(name, "used_memory", rss).info(name, "mem_fragmentation_ratio", "1.0");
-            if one_host { cluster.at(name, &Address::new("127.0.0.1", 7000 + port)) } else { cluster }
-        })
+        let mut cluster = healthy();
+        for (name, port) in cluster.names().iter().zip(7001..) {
+            cluster = cluster.info(name, "maxmemory", "0").info(name, "used_memory_rss", rss);
+            cluster = cluster.info(name, "used_memory", rss).info(name, "mem_fragmentation_ratio", "1.0");
+            if one_host {
+                cluster = cluster.at(name, &Address::new("127.0.0.1", port));
+            }
+        }
+        cluster
     };
+
     let checked = poll_once(&crowd("4000000000", true));
     assert_eq!(checked.firing_of(&NODE_CHECKS), ["memory_exhaustion"]);
     let finding = checked.finding("memory_exhaustion");
@@ -63,6 +71,7 @@ fn exhausted_memory_of_a_host_is_reported() {
          them."
     );
     assert_eq!(finding.subject.nodes.len(), 6);
+
     assert!(poll_once(&crowd("4000000000", false)).is_clear("memory_exhaustion"), "six hosts");
     assert!(poll_once(&crowd("3000000000", true)).is_clear("memory_exhaustion"));
 
@@ -74,6 +83,7 @@ fn exhausted_memory_of_a_host_is_reported() {
         6,
         "the configured limit is per pod"
     );
+
     let blind = Cluster::healthy(1, 0).info("m1", "maxmemory", "0").info("m1", "total_system_memory", "0");
     assert!(poll_once(&blind).unknown("memory_exhaustion").contains("is not known"));
 }
@@ -84,25 +94,22 @@ fn swapped_memory_is_reported() {
         let cluster = healthy().info("m1", "used_memory", used).info("m1", "maxmemory", "0");
         cluster.info("m1", "mem_fragmentation_ratio", ratio).info("m1", "used_memory_rss", "1400000000")
     };
+
     let checked = poll_once(&node("2000000000", "0.70"));
     assert_eq!(checked.firing_of(&NODE_CHECKS), ["memory_swapping"]);
     let finding = checked.finding("memory_swapping");
     assert_eq!(*find_evidence(finding, "ratio"), EvidenceValue::Ratio(0.7));
     assert_eq!(*find_evidence(finding, "resident"), EvidenceValue::Bytes(1_400_000_000));
-    assert_eq!(
-        poll_once(&node("900000000", "0.70")).firing_of(&NODE_CHECKS),
-        [""; 0],
-        "too little memory for a result"
-    );
+
+    let small = node("900000000", "0.70");
+    assert_eq!(poll_once(&small).firing_of(&NODE_CHECKS), [""; 0], "too little memory for a result");
     assert_eq!(poll_once(&node("2000000000", "0.95")).firing_of(&NODE_CHECKS), [""; 0]);
-    assert_eq!(
-        poll_once(&node("2000000000", "0.70").info("m1", "loading", "1")).firing_of(&NODE_CHECKS),
-        [""; 0]
-    );
-    assert_eq!(
-        poll_once(&Cluster::healthy(1, 0).info("m1", "loading", "1")).unknown("memory_swapping"),
-        "10.0.0.1:6379 is loading"
-    );
+
+    let loading = node("2000000000", "0.70").info("m1", "loading", "1");
+    assert_eq!(poll_once(&loading).firing_of(&NODE_CHECKS), [""; 0]);
+
+    let only_node_loading = Cluster::healthy(1, 0).info("m1", "loading", "1");
+    assert_eq!(poll_once(&only_node_loading).unknown("memory_swapping"), "10.0.0.1:6379 is loading");
 
     // Before Redis 7.0, a backlog of 2 GB is allocated at once, and resident only as far as it was written.
     let with_backlog = |written: &str| {

@@ -15,25 +15,27 @@ const READS: [Work; 2] = [Calls("get", 20.0, 0.001), Counter("keyspace_hits", 20
 /// Polls for the time in which a finding appears, and for its hold.
 const LONG_ENOUGH: u64 = 40;
 
-/// One part of a full sync. It shows that so many thousandths of its work are done.
+/// Puts a cluster into one phase of a full sync, with so many thousandths of that phase done.
 type Phase = fn(Cluster, u64) -> Cluster;
 
 const PHASES: [(&str, Phase); 4] =
     [("save", save), ("file", send_file), ("diskless", send_without_file), ("load", load)];
 
 fn save(cluster: Cluster, done: u64) -> Cluster {
+    let keys = (1 + done * 2000).to_string();
     cluster.info("m1", "rdb_bgsave_in_progress", "1").info("m1", "current_save_keys_total", "2000000").info(
         "m1",
         "current_save_keys_processed",
-        &(1 + done * 2000).to_string(),
+        &keys,
     )
 }
 
 fn receive(cluster: Cluster, done: u64) -> Cluster {
+    let bytes = (1 + done * 50_000).to_string();
     cluster.info("m1", "slave0", "ip=10.0.0.4,port=6379,state=send_bulk,offset=0,lag=0").info(
         "r1",
         "master_sync_read_bytes",
-        &(1 + done * 50_000).to_string(),
+        &bytes,
     )
 }
 
@@ -46,10 +48,11 @@ fn send_without_file(cluster: Cluster, done: u64) -> Cluster {
 }
 
 fn load(cluster: Cluster, done: u64) -> Cluster {
+    let bytes = (1 + done * 50_000).to_string();
     send_file(cluster, 1000).info("r1", "loading", "1").info("r1", "loading_total_bytes", "50000000").info(
         "r1",
         "loading_loaded_bytes",
-        &(1 + done * 50_000).to_string(),
+        &bytes,
     )
 }
 

@@ -9,6 +9,7 @@ use crate::common::simulated_cluster::{Cluster, Link};
 #[test]
 fn replica_beyond_the_backlog_is_reported() {
     let lagging = |lag: u64| healthy().offset("m1", 900_000_000).offset("r1", 900_000_000 - lag);
+
     let checked = poll_once(&lagging(600_000));
     assert_eq!(checked.firing_of(&NODE_CHECKS), ["replication_lag_critical"]);
     let finding = checked.finding("replication_lag_critical");
@@ -31,11 +32,14 @@ fn replica_beyond_the_backlog_is_reported() {
         ["replication_lag_critical"],
         "soft limit"
     );
+
     let hard = "normal 0 0 0 slave 64000000 0 0 pubsub 0 0 0";
     let hard = poll_once(&roomy(40_000_000).setting("m1", "client-output-buffer-limit", hard));
     assert!(hard.is_clear("replication_lag_critical"), "a hard limit below the backlog has no effect");
+
     let valkey = poll_once(&roomy(40_000_000).info("m1", "mem_replicas_repl_buffer", "0"));
     assert!(valkey.is_clear("replication_lag_critical"), "nor has a soft one");
+
     let limit = "normal 0 0 0 slave 0 64000000 60 pubsub 0 0 0";
     let backlog = roomy(40_000_000).setting("m1", "client-output-buffer-limit", limit);
     let backlog = backlog.info("m1", "repl_backlog_size", "50000000");
@@ -47,8 +51,10 @@ fn replica_beyond_the_backlog_is_reported() {
     );
 
     assert!(poll_once(&lagging(400_000)).is_clear("replication_lag_critical"));
+
     let down = lagging(60_000_000).link("r1", Link::Down { seconds: 9 });
     assert!(poll_once(&down).is_clear("replication_lag_critical"), "replica_link_down reports this");
+
     let alone = Cluster::healthy(1, 1).hide("m1");
     assert!(poll_once(&alone).unknown("replication_lag_critical").contains("its primary does not report"));
 }
@@ -63,6 +69,7 @@ fn lag_of_milliseconds_is_no_problem_of_a_busy_replica() {
         };
         poll_all(&[poll(0), poll(1), poll(2)])
     };
+
     assert!(polls(800_000).is_clear("replication_lag_critical"));
     assert!(polls(800_000).is_clear("replication_lag"));
     assert_eq!(polls(120_000_000).firing_of(&NODE_CHECKS), ["replication_lag_critical"]);

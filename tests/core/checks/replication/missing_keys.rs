@@ -68,7 +68,9 @@ fn complete_replica_replaces_a_failed_primary() {
 
     let mut timeline = Timeline::new();
     timeline.poll(&cluster, 2);
+
     let checked = timeline.poll(&down.clone().offset("r1_1", OFFSET + 14), 2);
+
     let offered = evidence(checked.finding("slots_uncovered"), "replicas_with_keys");
     assert_eq!(offered, cluster.address("r1_2").to_string());
 
@@ -83,6 +85,7 @@ fn complete_replica_replaces_a_failed_primary() {
 fn expiry_eviction_and_syncs_are_no_missing_keys() {
     let fewer = with_emptied(healthy(), "r1");
     let evicting = fewer.clone().info("m1", "maxmemory", "0").info("r1", "maxmemory", "900000000");
+
     for (what, cluster) in [
         ("a bulk load is on its way", fewer.clone().offset("m1", OFFSET + 400_000)),
         ("keys have expired between the two replies", fewer.clone().offset("r1", OFFSET + 700_000)),

@@ -12,22 +12,27 @@ use crate::common::simulated_cluster::Link;
 
 #[test]
 fn replica_orphaned() {
-    let gone = healthy().join("x1").told("r1", "r1", |row| row.primary = Some("x1".to_owned()));
-    let gone = gone
-        .names()
-        .into_iter()
-        .filter(|name| name != "x1")
-        .fold(gone, |c, name| c.forget(&name, "x1"))
-        .hide("x1");
+    let mut gone = healthy().join("x1").told("r1", "r1", |row| row.primary = Some("x1".to_owned()));
+    for name in gone.names() {
+        if name != "x1" {
+            gone = gone.forget(&name, "x1");
+        }
+    }
+    let gone = gone.hide("x1");
+
     let checked = analyze(&gone);
+
     let finding = checked.finding("replica_orphaned");
     assert_eq!(evidence(finding, "fate"), "the cluster does not know any more");
-    // Only the others flag its primary: both are on the same side of a partition.
+
+    // Only the other nodes flag the primary: it is on the same side of a partition as its replica.
     let apart = healthy().split(&["m1", "r1"]);
     assert!(analyze(&apart).findings("replica_orphaned").is_empty());
+
     let dead =
         healthy().kill("m1").seen_by_all("m1", FailureFlag::Fail).link("r1", Link::Down { seconds: 20 });
     assert_eq!(evidence(analyze(&dead).finding("replica_orphaned"), "fate"), "is flagged as FAIL");
+
     // The primary belongs to another cluster.
     let mut analyzer = Analyzer::new();
     analyzer.others = vec![(Arc::from("other"), Arc::new([gone.id("x1")].into()))];
@@ -39,19 +44,26 @@ fn replica_orphaned() {
 fn replication_lag() {
     let cluster = healthy().offset("m1", 13_000_000).offset("r1", 1_000_000);
     let checked = assert_fires_only(&cluster, &["replication_lag"]);
+
     let finding = checked.finding("replication_lag");
     assert_eq!(evidence(finding, "lag"), "12.0 MB");
     assert_eq!(evidence(finding, "basis"), "its own offset");
+
     assert_fires_only(&healthy().offset("m1", 10_900_000).offset("r1", 1_000_000), &[]);
+
     // With the link down another check fires.
     let down = cluster.clone().link("r1", Link::Down { seconds: 3 });
     assert!(analyze(&down).findings("replication_lag").is_empty());
+
     // The replica is queried one second after its primary, which receives many writes.
     let quick = |at: u64| {
         let cluster = healthy().offset("m1", at * 20_000_000).offset("r1", at * 20_000_000 + 20_000_000);
         cluster.asked_late("r1", Duration::from_secs(1)).later(Duration::from_secs(at))
     };
     let mut analyzer = Analyzer::new();
-    (1..4).for_each(|at| drop(analyzer.poll(&quick(at))));
+    for at in 1..4 {
+        analyzer.poll(&quick(at));
+    }
+
     assert_firing(&analyzer.poll(&quick(4)), &[]);
 }

@@ -13,7 +13,7 @@ pub(super) struct Stream {
     workload: Workload,
     /// The offsets: written, received and applied.
     pub(super) offsets: [u64; 3],
-    /// What the replica does besides.
+    /// The work of the replica apart from the replication stream.
     pub(super) work: Vec<Work>,
 }
 
@@ -48,6 +48,7 @@ impl Stream {
         let [written, received, applied] = self.offsets;
         self.change(|cluster| cluster.offset("m1", written).offset("r1", applied));
         self.report("slave_read_repl_offset", &received.to_string());
+
         let checked = self.workload.poll(&self.work, 1);
         checked.firing();
         if polls > 1 { self.poll(rates, polls - 1) } else { checked }

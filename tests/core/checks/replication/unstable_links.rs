@@ -27,12 +27,14 @@ fn follow_problem(state: impl Fn(u64) -> Cluster) -> String {
     for poll in 0..3 {
         timeline.poll(&state(poll), 1);
     }
+
     for poll in 3..28 {
         let checked = timeline.poll(&state(poll), 1);
         for code in [CODE, "replicas_missing", "failover_not_ready"] {
             assert_eq!(checked.findings(code).len(), 1, "{code} in poll {poll}");
         }
-        assert!(checked.is_clear("replication_lag") && checked.is_clear("replication_lag_critical"));
+        assert!(checked.is_clear("replication_lag"));
+        assert!(checked.is_clear("replication_lag_critical"));
     }
 
     let checked = timeline.poll(&state(28), 1);
@@ -50,7 +52,8 @@ fn loop_of_partial_resyncs_is_one_problem_with_its_cause() {
         follow_problem(|poll| with_breaks(shard(poll, 0, 100 * poll), poll)),
         follow_problem(|poll| shard(poll, 1000 * poll, 100 * poll)),
     ] {
-        assert!(summary.contains("again and again") && summary.contains("partial resyncs"), "{summary}");
+        assert!(summary.contains("again and again"), "{summary}");
+        assert!(summary.contains("partial resyncs"), "{summary}");
     }
 }
 
@@ -74,6 +77,7 @@ fn replica_that_catches_up_after_one_break_is_quiet() {
     for poll in 0..5 {
         timeline.poll(&shard(poll, 0, 0).link("r1", Link::Down { seconds: 5 }), 1);
     }
+
     for poll in 5..10 {
         assert!(timeline.poll(&shard(poll, 250_000 * (poll - 4), 1), 1).is_clear(CODE));
     }
