@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use crate::checks::polls::on_all;
 use crate::common::scenario::{Analyzer, CheckedPoll, evidence};
 use crate::common::simulated_cluster::{Cluster, Server};
 use redis_cluster_exporter::commands::CommandId;
@@ -16,9 +17,10 @@ fn without_log(server: Server) -> Cluster {
         Server::Valkey9 => (CommandId::SlotMigrations, "cluster|getslotmigrations"),
         _ => (CommandId::MigrationStatus, "cluster|migration|status"),
     };
+
     let cluster = Cluster::healthy(4, 1).server(server);
     let error = format!("NOPERM User mon has no permissions to run the '{text}' command");
-    cluster.names().iter().fold(cluster.clone(), |cluster, name| cluster.refuse(name, command, &error))
+    on_all(cluster, |cluster, name| cluster.refuse(name, command, &error))
 }
 
 trait Migrations {
@@ -69,12 +71,9 @@ impl Polls {
     }
 }
 
-/// Redis without a number of tasks is a version that has no atomic migrations; Valkey never has that number.
+/// Removes the number of migration tasks, which Valkey never reports. Redis lacks it only in versions without atomic migrations.
 fn valkey(cluster: Cluster) -> Cluster {
-    let names = cluster.names();
-    names
-        .iter()
-        .fold(cluster, |cluster, name| cluster.cluster_info(name, "cluster_slot_migration_active_tasks", "?"))
+    on_all(cluster, |cluster, name| cluster.cluster_info(name, "cluster_slot_migration_active_tasks", "?"))
 }
 
 #[test]
@@ -86,14 +85,17 @@ fn migration_that_receives_data_is_clear_until_it_has_ended() {
             Server::Valkey9 => valkey(without_log(server).sends("m1").receives("m2", seconds)),
             _ => without_log(server).sends("m1").receives("m2", seconds),
         };
+
         let checked = polls.poll_for(300, running);
         assert!(checked.is_clear("migration_stalled"), "{:?}", checked.check_state("migration_stalled"));
         let [open] = &checked.0.history.migrations[..] else { panic!("one migration") };
         assert_eq!(open.source.zip(open.target), Some((running(0).id("m1"), running(0).id("m2"))));
         assert!(checked.unknown("migration_slow").contains("may not read its log"));
+
         // Done or cancelled: no task is left.
         let ended = polls.poll(&without_log(server));
-        assert!(ended.is_clear("migration_stalled") && ended.0.history.migrations.is_empty());
+        assert!(ended.is_clear("migration_stalled"));
+        assert!(ended.0.history.migrations.is_empty());
     }
 }
 
@@ -105,13 +107,16 @@ fn migration_without_data_is_stalled() {
             Server::Valkey9 => valkey(without_log(server).sends("m1").receives("m2", bytes)),
             _ => without_log(server).sends("m1").receives("m2", bytes),
         };
+
         polls.poll_for(20, running);
         assert!(polls.poll_for(SILENT - 10, |_| running(100)).is_clear("migration_stalled"));
+
         let stalled = polls.poll_for(15, |_| running(100));
         let finding = stalled.finding("migration_stalled");
         let wanted = "Slot migration stalled: from 10.0.0.1:6379 to 10.0.0.2:6379. State: no data for";
         assert!(finding.summary.starts_with(wanted), "{}", finding.summary);
         assert_eq!(evidence(finding, "mechanism"), "atomic");
+
         assert!(polls.poll(&running(200)).is_clear("migration_stalled"), "data arrives again");
     }
 }
@@ -122,11 +127,10 @@ fn failed_migration_that_the_target_retries_is_stalled() {
     polls.poll_for(20, |bytes| without_log(Server::Redis84).sends("m1").receives("m2", bytes));
     // Between the attempts the source has no task.
     let failed = polls.poll_for(SILENT + 5, |_| without_log(Server::Redis84).receives("m2", 15));
+
     let finding = failed.finding("migration_stalled");
-    assert_eq!(
-        (evidence(finding, "source"), evidence(finding, "target")),
-        ("?".into(), "10.0.0.2:6379".into())
-    );
+    assert_eq!(evidence(finding, "source"), "?");
+    assert_eq!(evidence(finding, "target"), "10.0.0.2:6379");
 }
 
 #[test]
@@ -135,12 +139,15 @@ fn migration_is_stalled_while_its_source_or_target_does_not_reply() {
     for silent in ["m1", "m2"] {
         let mut polls = Polls::new();
         polls.poll_for(20, running);
+
         let hung = polls.poll_for(SILENT + 5, |_| running(15).hang(silent));
+
         let finding = hung.finding("migration_stalled");
-        let ends = (evidence(finding, "source"), evidence(finding, "target"));
-        assert_eq!(ends, ("10.0.0.1:6379".into(), "10.0.0.2:6379".into()), "{silent}");
+        assert_eq!(evidence(finding, "source"), "10.0.0.1:6379", "{silent}");
+        assert_eq!(evidence(finding, "target"), "10.0.0.2:6379", "{silent}");
     }
-    // If several do not reply, any of them may be the target.
+
+    // If several nodes do not reply, any of them may be the target.
     let several = |_| running(15).hang("m2").hang("m3");
     let mut polls = Polls::new();
     polls.poll_for(20, running);
@@ -155,8 +162,10 @@ fn migration_that_waits_is_not_stalled() {
     let two = |bytes| without_log(Server::Redis84).sends("m1").receives("m2", bytes).receives("m3", 0);
     let mut polls = Polls::new();
     assert!(polls.poll_for(200, two).unknown("migration_stalled").contains("10.0.0.3:6379 receives no data"));
+
     let alone = polls.poll_for(10, |_| without_log(Server::Redis84).sends("m1").receives("m3", 0));
     assert_eq!(evidence(alone.finding("migration_stalled"), "target"), "10.0.0.3:6379");
+
     // A source that writes an RDB file begins to send afterwards.
     let saving = |_| {
         let cluster = without_log(Server::Redis84).sends("m1").receives("m2", 0);
@@ -171,8 +180,10 @@ fn running_migration_is_unknown_where_it_cannot_be_judged() {
     let mut polls = Polls::new();
     assert!(polls.poll(&running(1)).unknown("migration_stalled").contains("first poll"));
     assert!(polls.poll(&running(2)).is_clear("migration_stalled"));
+
     let long = polls.poll_for(1000, running);
     assert!(long.unknown("migration_stalled").contains("a restart after a failure does not show"));
+
     let mute = |_| running(1).info("m2", "total_net_repl_input_bytes", "?");
     assert!(Polls::new().poll_for(20, mute).unknown("migration_stalled").contains("receives data"));
 }
@@ -182,10 +193,13 @@ fn full_target_is_reported_without_the_log() {
     let running = |bytes| without_log(Server::Redis84).sends("m1").receives("m2", bytes);
     let full =
         |bytes| running(bytes).info("m2", "maxmemory", "1000000000").info("m2", "used_memory", "950000000");
+
     let mut polls = Polls::new();
     polls.poll(&full(1));
     let checked = polls.poll(&full(2));
+
     let summary = &checked.finding("migration_unsafe").summary;
     assert!(summary.contains("an unknown amount is still to come"), "{summary}");
+
     assert!(Polls::new().poll(&running(1)).unknown("migration_unsafe").contains("without its log"));
 }

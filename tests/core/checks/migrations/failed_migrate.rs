@@ -19,7 +19,7 @@ fn open(cluster: Cluster) -> Cluster {
     cluster.open_slot(300, "m1", "m2").key_count("m1", 300, 5)
 }
 
-/// `counts` are calls, rejected calls and failed calls.
+/// Sets the statistics of a command on a node. `counts` are calls, rejected calls and failed calls.
 fn calls(cluster: Cluster, name: &str, command: &str, counts: [u64; 3]) -> Cluster {
     let [calls, rejected, failed] = counts;
     let line =
@@ -27,8 +27,11 @@ fn calls(cluster: Cluster, name: &str, command: &str, counts: [u64; 3]) -> Clust
     cluster.info(name, &format!("cmdstat_{command}"), &line)
 }
 
-fn errors(cluster: Cluster, name: &str, codes: &[&str]) -> Cluster {
-    codes.iter().fold(cluster, |cluster, code| cluster.info(name, &format!("errorstat_{code}"), "count=1"))
+fn errors(mut cluster: Cluster, name: &str, codes: &[&str]) -> Cluster {
+    for code in codes {
+        cluster = cluster.info(name, &format!("errorstat_{code}"), "count=1");
+    }
+    cluster
 }
 
 /// One MIGRATE has failed on the source with this code.
@@ -73,6 +76,7 @@ fn second_sentence_names_why_migrate_has_failed() {
     let at_once =
         timed_out().info("m1", "cmdstat_migrate", "calls=1,usec=200,rejected_calls=0,failed_calls=1");
     let denied = errors(calls(counting(), "m1", "migrate", [0, 1, 0]), "m1", &["NOPERM"]);
+
     for (cluster, words, situation) in [
         (timed_out(), "MIGRATE timed out (IOERR)", "migrate_timed_out"),
         (failed("IOERR"), "MIGRATE could not connect", "migrate_cannot_connect"),
@@ -93,6 +97,7 @@ fn second_sentence_names_why_migrate_has_failed() {
         (counting(), "nobody drives", "slots_left_open"),
     ] {
         let checked = stall(&[open(cluster)]);
+
         assert_cause(checked.finding(STALLED), words, situation);
         assert!(!checked.finding(STALLED).summary.contains("earlier migration"));
         assert!(commands(&checked, STALLED).concat().contains("repair close-slots"), "{situation}");
@@ -101,7 +106,9 @@ fn second_sentence_names_why_migrate_has_failed() {
 
 #[test]
 fn target_that_does_not_import_is_named_before_its_counts_are_read() {
-    let (mut polls, half_open) = (PollSequence::default(), failed("ERR").migrating("m1", 300, "m2"));
+    let mut polls = PollSequence::default();
+    let half_open = failed("ERR").migrating("m1", 300, "m2");
+
     polls.poll(&counting());
     polls.poll(&half_open);
     assert_cause(polls.poll(&half_open).finding(STALLED), "not importing", "slots_left_open");
@@ -126,6 +133,7 @@ fn failure_outlasts_a_reset_of_the_counters_and_a_restart_of_the_exporter() {
     let reset = open(counting());
     let (mut analyzer, checked) = poll_until(1600, &[open(timed_out()), reset.clone()]);
     assert_cause(checked.finding(STALLED), "timed out", "migrate_timed_out");
+
     let now = checked.0.view.polled_at.plus(Duration::from_secs(5));
     analyzer.restart(now);
     assert_cause(analyzer.poll(&later(&reset, 1605)).finding(STALLED), "timed out", "migrate_timed_out");
@@ -135,11 +143,8 @@ fn failure_outlasts_a_reset_of_the_counters_and_a_restart_of_the_exporter() {
 fn failure_of_an_earlier_migration_is_no_cause() {
     let other_slot = timed_out().open_slot(299, "m1", "m2");
     for before in [timed_out(), other_slot] {
-        assert_cause(
-            stall(&[before, open(timed_out())]).finding(STALLED),
-            "nobody drives",
-            "slots_left_open",
-        );
+        let checked = stall(&[before, open(timed_out())]);
+        assert_cause(checked.finding(STALLED), "nobody drives", "slots_left_open");
     }
 }
 
@@ -159,6 +164,7 @@ fn tool_that_moves_other_keys_is_not_taken_for_stopped() {
 fn failure_before_the_first_poll_leaves_the_causes_open() {
     let earlier = calls(timed_out(), "m1", "migrate", [50, 0, 1]);
     let checked = poll_once(&earlier.importing("m2", 300, "m1"));
+
     assert_cause(checked.finding(STALLED), "timed out or could not connect", "migrate_timed_out");
     assert!(checked.finding(STALLED).summary.contains("earlier migration"));
     assert!(steps(&checked, STALLED)[0].text.starts_with("Test whether"));

@@ -14,10 +14,12 @@ fn half_open() -> Cluster {
 #[test]
 fn failed_migrate_is_named_with_its_consequence() {
     let checked = analyze(&half_open().info("m1", "errorstat_IOERR", "count=2"));
+
     let finding = checked.finding(STALLED);
     assert!(finding.summary.contains("MIGRATE timed out or could not connect"), "{}", finding.summary);
     assert!(finding.summary.contains("both nodes have the key"));
     assert_eq!(evidence(finding, "failed_migrate_calls"), "10.0.0.1:6379: 2");
+
     assert!(!analyze(&half_open()).finding(STALLED).summary.contains("MIGRATE"));
 }
 
@@ -41,6 +43,7 @@ fn slots_stay_with_their_owner_if_the_target_is_its_replica() {
 fn slots_are_not_closed_while_a_failed_target_may_have_their_keys() {
     let cluster = Cluster::healthy(3, 1).join("new").migrating("m1", 300, "new");
     let checked = analyze(&cluster.kill("new").seen_by_all("new", FailureFlag::Fail));
+
     assert!(
         steps(&checked, STALLED).iter().any(|step| step.text.contains("Change no slot before it is back"))
     );

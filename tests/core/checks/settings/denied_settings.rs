@@ -8,18 +8,11 @@ use redis_cluster_exporter::commands::CommandId;
 use redis_cluster_exporter::maintenance::node_selection::NodeNames;
 use redis_cluster_exporter::maintenance::ok_to_stop::{Answer, answer};
 
+use crate::checks::polls::{healthy, on_all};
 use crate::common::scenario::{Analyzer, CheckedPoll, analyze, analyze_second, evidence};
 use crate::common::simulated_cluster::Cluster;
 
 const NOPERM: &str = "NOPERM User mon has no permissions to run this command";
-
-fn healthy() -> Cluster {
-    Cluster::healthy(3, 1)
-}
-
-fn on_all(cluster: Cluster, change: impl Fn(Cluster, &str) -> Cluster) -> Cluster {
-    cluster.names().iter().fold(cluster, |cluster, name| change(cluster, name))
-}
 
 fn deny(cluster: Cluster) -> Cluster {
     on_all(cluster, |cluster, name| cluster.refuse(name, CommandId::ConfigGet, NOPERM))
@@ -31,12 +24,15 @@ fn poll_twice(cluster: &Cluster) -> CheckedPoll {
 
 /// The checks that have a result only with CONFIG GET.
 fn list_lost_checks(cluster: &Cluster, node_timeout_seconds: Option<f64>) -> BTreeSet<&'static str> {
-    let [with, without] = [cluster.clone(), deny(cluster.clone())].map(|cluster| {
+    let poll = |cluster: Cluster| {
         let mut analyzer = Analyzer::new();
         analyzer.setup.service.facts.node_timeout_seconds = node_timeout_seconds;
         analyzer.poll(&cluster);
         analyzer.poll(&cluster.later(Duration::from_secs(60)))
-    });
+    };
+    let with = poll(cluster.clone());
+    let without = poll(deny(cluster.clone()));
+
     let codes = CHECKS.iter().map(|check| check.code);
     codes.filter(|code| with.unknown(code).is_empty() && !without.unknown(code).is_empty()).collect()
 }
@@ -50,8 +46,10 @@ fn table_and_command_name_exactly_the_checks_that_become_unknown() {
         .filter(|(_, row)| row.unknown_when == "Whenever it finds no problem.")
         .map(|(code, _)| *code);
     assert_eq!(list_lost_checks(&healthy(), Some(15.0)), always.collect());
+
     let all: BTreeSet<_> = uses.iter().map(|(code, _)| *code).collect();
     assert_eq!(list_lost_checks(&healthy().hostname("m1", "m1.example"), None), all);
+
     let words = CommandId::ConfigGet.definition().if_denied.split([' ', ',']);
     assert_eq!(words.filter(|word| word.contains('_')).collect::<BTreeSet<_>>(), all);
 }
@@ -65,18 +63,22 @@ fn problem_in_a_setting_is_reported_or_unknown() {
     ] {
         let cluster = healthy().setting("m1", setting, value);
         assert!(poll_twice(&cluster).firing().contains(&code), "{setting}");
+
         for denied in [deny(cluster.clone()), cluster.refuse("m1", CommandId::ConfigGet, NOPERM)] {
             assert!(poll_twice(&denied).unknown(code).contains("may not read the settings"), "{setting}");
         }
     }
+
     let drifted = deny(healthy().info("m1", "maxmemory_policy", "allkeys-lru"));
     assert!(poll_twice(&drifted).finding("config_drift").summary.contains("maxmemory-policy"));
 }
 
 #[test]
 fn alert_ends_with_its_problem_and_needs_its_hold_again() {
-    let (well, lost) = (deny(healthy()), deny(healthy().told("m2", "m1", |row| row.address = None)));
-    let (mut analyzer, mut seconds) = (Analyzer::new(), 0);
+    let well = deny(healthy());
+    let lost = deny(healthy().told("m2", "m1", |row| row.address = None));
+    let mut analyzer = Analyzer::new();
+    let mut seconds = 0;
     let mut is_due_after = |cluster: &Cluster, polls: u64| {
         let mut alerts = Vec::new();
         for _ in 0..polls {
@@ -85,9 +87,11 @@ fn alert_ends_with_its_problem_and_needs_its_hold_again() {
         }
         alerts.iter().find(|alert| alert.check == "address_lost").map(|alert| alert.is_due)
     };
+
     assert_eq!(is_due_after(&well, 2), None);
     assert_eq!(is_due_after(&lost, 14), Some(true));
     assert_eq!(is_due_after(&well, 100), Some(false));
+
     is_due_after(&well, 130);
     for _ in 0..2 {
         assert_ne!(is_due_after(&lost, 1), Some(true), "a moment is no reason to page");
@@ -98,7 +102,9 @@ fn alert_ends_with_its_problem_and_needs_its_hold_again() {
 #[test]
 fn only_a_note_with_the_warning_offers_the_permission() {
     let cluster = on_all(deny(healthy()), |cluster, name| cluster.refuse(name, CommandId::Time, NOPERM));
+
     let checked = analyze(&cluster);
+
     let [harmless, settings] = &checked.0.notes[..] else { panic!("{:#?}", checked.0.notes) };
     assert_eq!(evidence(&harmless.content, "acl"), "ACL SETUSER mon +time");
     assert_eq!(evidence(&settings.content, "acl"), "ACL SETUSER mon +config|get");
@@ -112,6 +118,7 @@ fn cannot_tell_whether_a_primary_needs_its_replica_for_writes() {
         let names = NodeNames { nodes: vec!["10.0.0.4:6379".to_owned()], ..NodeNames::default() };
         answer(Some(&result), &names, result.view.polled_at).unwrap().verdict()
     };
+
     assert_eq!(ask(healthy()), Answer::Yes);
     assert_eq!(ask(healthy().info("m1", "min_slaves_good_slaves", "1")), Answer::CannotTell);
 }

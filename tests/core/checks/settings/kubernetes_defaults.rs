@@ -16,6 +16,7 @@ fn assert_no_finding(settings: &[(&str, &str)]) -> Vec<&'static str> {
             cluster = cluster.setting(&name, setting, value);
         }
     }
+
     let mut analyzer = Analyzer::new();
     let mut notes = Vec::new();
     for poll in 0..24 {
@@ -36,6 +37,7 @@ fn defaults_of_redis_operator_give_no_finding() {
     let coverage = ("cluster-require-full-coverage", "no");
     let of_the_image = [coverage, ("cluster-node-timeout", "5000"), ("appendonly", "yes"), SAVE];
     assert_eq!(assert_no_finding(&of_the_image), [""; 0]);
+
     let of_the_init_container = [coverage, ("cluster-node-timeout", "15000"), ("tcp-keepalive", "60")];
     assert_eq!(assert_no_finding(&of_the_init_container), [""; 0]);
 }

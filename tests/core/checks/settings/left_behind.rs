@@ -11,8 +11,11 @@ const DRIFT: &str = "config_drift";
 const COVERAGE: &str = "cluster-require-full-coverage";
 const SURVIVORS: [&str; 4] = ["m2", "m3", "r2", "r3"];
 
-fn set(cluster: Cluster, names: &[&str], setting: &str, value: &str) -> Cluster {
-    names.iter().fold(cluster, |cluster, name| cluster.setting(name, setting, value))
+fn set(mut cluster: Cluster, names: &[&str], setting: &str, value: &str) -> Cluster {
+    for name in names {
+        cluster = cluster.setting(name, setting, value);
+    }
+    cluster
 }
 
 fn dead_shard() -> Cluster {
@@ -21,18 +24,24 @@ fn dead_shard() -> Cluster {
 
 /// Polls each state twice, and fails if one before the last has a finding.
 fn poll_through(states: &[Cluster]) -> (Timeline, CheckedPoll) {
-    let (mut timeline, (last, earlier)) = (Timeline::new(), states.split_last().unwrap());
+    let mut timeline = Timeline::new();
+    let (last, earlier) = states.split_last().unwrap();
     for (index, cluster) in earlier.iter().enumerate() {
         assert_eq!(timeline.poll(cluster, 2).findings(DRIFT), [], "state {index}");
     }
+
     let checked = timeline.poll(last, 2);
     (timeline, checked)
 }
 
 fn assert_way_back(checked: &CheckedPoll, situation: &str, nodes: usize, change: &str) {
-    let (finding, commands) = (checked.finding(DRIFT), commands(checked, DRIFT));
-    assert_eq!((finding.situation, finding.subject.nodes.len()), (situation, nodes), "{finding:#?}");
-    assert!(!commands.is_empty() && commands.iter().all(|line| line.contains(change)), "{commands:#?}");
+    let finding = checked.finding(DRIFT);
+    let commands = commands(checked, DRIFT);
+
+    assert_eq!(finding.situation, situation, "{finding:#?}");
+    assert_eq!(finding.subject.nodes.len(), nodes, "{finding:#?}");
+    assert!(!commands.is_empty(), "{commands:#?}");
+    assert!(commands.iter().all(|line| line.contains(change)), "{commands:#?}");
 }
 
 #[test]
@@ -41,15 +50,18 @@ fn full_coverage_is_set_back_when_the_shard_is_back() {
     let (mut timeline, back) =
         poll_through(&[healthy(), dead_shard(), relax(dead_shard()), relax(healthy())]);
     assert_way_back(&back, "emergency_value_left", 4, "coverage yes");
+
     timeline.restart(3600);
     assert_way_back(&timeline.poll(&relax(healthy()), 2), "emergency_value_left", 4, "coverage yes");
+
     let set_back = timeline.poll(&healthy(), 1);
     assert!(set_back.is_clear(DRIFT));
 
-    // Each poll reads the settings of these nodes.
+    // Each poll reads the settings of the nodes that have an emergency value.
     let count_followed =
         |it: &CheckedPoll| it.0.history.times.nodes.list_with_emergency_values(&it.0.view).len();
-    assert_eq!([count_followed(&back), count_followed(&set_back)], [4, 0]);
+    assert_eq!(count_followed(&back), 4);
+    assert_eq!(count_followed(&set_back), 0);
 }
 
 #[test]
@@ -65,7 +77,8 @@ fn emergency_value_is_not_spread_without_history() {
         let checked = poll_once(&set(healthy(), &SURVIVORS, setting, value));
         assert_way_back(&checked, "emergency_value_suspected", 4, &format!("{setting} {usual}"));
     }
-    // Servers have 0 by default, so the reader chooses.
+
+    // The default of min-replicas-to-write is 0, so the command leaves the value to the reader.
     let checked = poll_once(&healthy().setting("m1", "min-replicas-to-write", "1"));
     assert!(commands(&checked, DRIFT)[0].contains("min-replicas-to-write VALUE"));
 }
@@ -80,18 +93,24 @@ fn emergency_value_is_not_set_back_during_the_outage_without_history() {
 #[test]
 fn value_that_was_always_there_or_was_chosen_outside_an_outage_is_no_leftover() {
     let relax = |cluster| on_all(cluster, |cluster, name| cluster.setting(name, COVERAGE, "no"));
-    assert!(poll_through(&[relax(healthy()), relax(dead_shard()), relax(healthy())]).1.is_clear(DRIFT));
+    let (_, always_relaxed) = poll_through(&[relax(healthy()), relax(dead_shard()), relax(healthy())]);
+    assert!(always_relaxed.is_clear(DRIFT));
+
     let (mut timeline, _) = poll_through(&[healthy(), dead_shard(), healthy()]);
     timeline.poll(&healthy(), 25);
     let half_done = timeline.poll(&set(healthy(), &SURVIVORS, COVERAGE, "no"), 1);
     assert!(half_done.finding(DRIFT).summary.starts_with("1 setting differs"));
-    assert!(commands(&half_done, DRIFT).iter().all(|line| !line.contains("coverage no")));
+    let lines = commands(&half_done, DRIFT);
+    assert!(!lines.is_empty());
+    assert!(lines.iter().all(|line| !line.contains("coverage no")));
+
     assert!(timeline.poll(&relax(healthy()), 1).is_clear(DRIFT));
 }
 
 #[test]
 fn writes_are_refused_again_when_the_node_can_save_or_has_its_replica() {
-    let (stop, full) = ("stop-writes-on-bgsave-error", healthy().info("m1", "rdb_last_bgsave_status", "err"));
+    let stop = "stop-writes-on-bgsave-error";
+    let full = healthy().info("m1", "rdb_last_bgsave_status", "err");
     let states = [full.clone(), full.setting("m1", stop, "no"), healthy().setting("m1", stop, "no")];
     assert_way_back(&poll_through(&states).1, "emergency_value_left", 1, "error yes");
 
@@ -112,8 +131,10 @@ fn automatic_saves_are_turned_on_again_when_the_flush_is_over() {
         let flushed =
             with_keys(healthy(), &["m1", "r1"], 0).info("m1", "cmdstat_flushall", "calls=1,usec=70");
         let protected = flushed.clone().setting("m1", setting, off);
+
         let (mut timeline, during) = poll_through(&[filled, flushed, protected.clone()]);
         assert_eq!(during.firing_of(&["keys_flushed", DRIFT]), ["keys_flushed"]);
+
         timeline.seconds += 900;
         assert_way_back(&timeline.poll(&protected, 2), "automatic_saves_left_off", 1, change);
     }
@@ -123,8 +144,10 @@ fn automatic_saves_are_turned_on_again_when_the_flush_is_over() {
 fn long_sync_delay_is_a_finding_in_the_first_poll() {
     let delayed = |name, seconds| healthy().setting(name, "repl-diskless-sync-delay", seconds);
     assert_eq!(poll_once(&delayed("m1", "60")).findings("config_risky"), []);
+
     for (name, seconds) in [("m1", "600"), ("m1", "86400"), ("r1", "91234")] {
         let checked = poll_once(&delayed(name, seconds));
+
         assert_eq!(checked.firing(), ["config_risky"]);
         let finding = checked.finding("config_risky");
         assert!(finding.summary.contains(&format!("repl-diskless-sync-delay is {seconds}")), "{finding:#?}");
@@ -154,6 +177,7 @@ fn steps_for_a_second_outage_set_full_coverage_back() {
     for (first_outage, sets_back) in [(relax(dead_shard()), true), (dead_shard(), false)] {
         let second_outage = if sets_back { relax(cut_off.clone()) } else { cut_off.clone() };
         let (_, checked) = poll_through(&[healthy(), dead_shard(), first_outage, second_outage]);
+
         assert_eq!(checked.finding("slots_uncovered").situation, "owner_is_cut_off");
         let lines = commands(&checked, "slots_uncovered");
         assert_eq!(lines.iter().any(|line| line.contains("coverage yes")), sets_back, "{lines:#?}");

@@ -18,8 +18,11 @@ fn healthy() -> Cluster {
     Cluster::healthy(3, 1)
 }
 
-fn change(cluster: Cluster, names: &[&str], change: impl Fn(Cluster, &str) -> Cluster) -> Cluster {
-    names.iter().copied().fold(cluster, change)
+fn change(mut cluster: Cluster, names: &[&str], change: impl Fn(Cluster, &str) -> Cluster) -> Cluster {
+    for name in names {
+        cluster = change(cluster, name);
+    }
+    cluster
 }
 
 fn with_functions(cluster: Cluster, names: &[&str], libraries: u64, functions: u64) -> Cluster {
@@ -50,6 +53,7 @@ fn summary(checked: &CheckedPoll) -> &str {
 fn new_shard_gets_the_functions_of_another_primary() {
     let cluster = with_functions(healthy(), &ALL, 2, 3);
     assert!(analyze(&cluster).is_clear(CODE));
+
     let checked = analyze(&cluster.join("new"));
     assert_eq!(checked.firing_of(&[CODE]), [CODE]);
     assert_eq!(
@@ -90,26 +94,31 @@ fn primary_that_has_loaded_no_functions_differs() {
 fn missing_and_older_modules_are_reported() {
     let cluster = with_modules(healthy(), &ALL, &[("bf", 10), ("search", 10)]);
     assert!(analyze(&with_modules(cluster.clone(), &["r1"], &[("search", 10), ("bf", 10)])).is_clear(CODE));
+
     let checked = analyze(&with_modules(cluster.clone(), &["r1"], &[("bf", 10)]));
     assert_eq!(
         summary(&checked),
         "1 module differs between nodes, on 10.0.0.4:6379. Found: search (not loaded on 10.0.0.4:6379, version 10 on 5 nodes)."
     );
+
     let checked = analyze(&with_modules(cluster, &["r2"], &[("bf", 9), ("search", 10)]));
     assert_eq!(checked.finding(CODE).subject.to_string(), "10.0.0.5:6379");
 }
 
 #[test]
 fn upgrade_may_add_and_renew_modules_but_not_drop_them() {
-    let (new, old) = (["r1", "r2"], ["m1", "m2", "m3", "r3"]);
+    let new = ["r1", "r2"];
+    let old = ["m1", "m2", "m3", "r3"];
     let differs = |of_old: &[(&str, u32)], of_new: &[(&str, u32)]| {
         let cluster = with_modules(with_modules(upgraded(healthy(), &new), &new, of_new), &old, of_old);
         !analyze(&cluster).is_clear(CODE)
     };
+
     assert!(!differs(&[], &[("vectorset", 1), ("search", 80600)]));
     assert!(!differs(&[("search", 20810)], &[("search", 80600)]));
     assert!(!differs(&[("vectorset", 1)], &[("lua", 1)]));
     assert!(differs(&[("search", 20810)], &[("vectorset", 1)]));
+
     let on_one = with_modules(upgraded(healthy(), &new), &["r1"], &[("search", 80600)]);
     assert!(!analyze(&on_one).is_clear(CODE), "servers of one version must agree");
 }
@@ -118,6 +127,7 @@ fn upgrade_may_add_and_renew_modules_but_not_drop_them() {
 fn settings_follow_the_primaries() {
     let checked =
         analyze(&change(healthy(), &PRIMARIES, |cluster, name| cluster.setting(name, "timeout", "60")));
+
     assert_eq!(
         summary(&checked),
         "1 setting differs between nodes, on 10.0.0.4:6379 and 2 more. Found: timeout (0 on 3 nodes, 60 on 3 nodes)."
@@ -135,6 +145,7 @@ fn steps_take_no_notification_away() {
         let lines = commands(&analyze(cluster), CODE);
         Vec::from_iter(lines.iter().filter_map(|line| Some(line.split_once("events ")?.1.to_owned())))
     };
+
     assert_eq!(sets(&cluster), ["gxE"; 5]);
     assert_eq!(sets(&cluster.setting("m2", "notify-keyspace-events", "$K")), ["'gxE$K'"; 6]);
 }
@@ -158,12 +169,15 @@ fn safety_settings_are_left_to_config_drift() {
 fn missing_user_is_reported_after_the_hold() {
     let cluster = change(healthy(), &ALL[..5], |cluster, name| cluster.user(name, "app"));
     let mut timeline = Timeline::new();
+
     let checked = timeline.poll(&cluster, 180);
+
     assert_eq!(
         summary(&checked),
         "1 user differs between nodes, on 10.0.0.6:6379. Found: app (missing on 10.0.0.6:6379)."
     );
-    assert_eq!((checked.is_due(CODE), timeline.poll(&cluster, 1).is_due(CODE)), (None, Some(true)));
+    assert_eq!(checked.is_due(CODE), None);
+    assert_eq!(timeline.poll(&cluster, 1).is_due(CODE), Some(true));
     assert_eq!(commands(&checked, CODE)[1], "redis-cli -h 10.0.0.6 -p 6379 ACL SETUSER app RULES");
 }
 
@@ -171,20 +185,31 @@ fn missing_user_is_reported_after_the_hold() {
 fn refusal_to_list_users_changes_nothing() {
     let cluster = change(healthy(), &ALL[..5], |cluster, name| cluster.user(name, "app"));
     let checked = analyze(&cluster.refuse("r3", CommandId::AclUsers, "NOPERM User mon has no permissions"));
-    assert!(checked.is_clear(CODE) && checked.0.notes.is_empty());
-    let mut commands = checked.0.view.snapshots().flat_map(|node| &node.executed_commands);
-    assert!(commands.all(|command| command.succeeded != Some(false)));
+
+    assert!(checked.is_clear(CODE));
+    assert!(checked.0.notes.is_empty());
+
+    let commands = Vec::from_iter(checked.0.view.snapshots().flat_map(|node| &node.executed_commands));
+    assert!(!commands.is_empty());
+    assert!(commands.iter().all(|command| command.succeeded != Some(false)));
 }
 
 #[test]
 fn names_of_users_stay_text_and_are_bounded() {
     let checked = analyze(&healthy().user("m1", HOSTILE));
     assert_names_stay_text(&checked.0);
-    let long = |number| format!("\u{1b}[2J{number}{}", "x".repeat(500));
-    let checked = analyze(&(0..50).fold(healthy(), |cluster, number| cluster.user("m1", &long(number))));
+
+    let mut cluster = healthy();
+    for number in 0..50 {
+        cluster = cluster.user("m1", &format!("\u{1b}[2J{number}{}", "x".repeat(500)));
+    }
+    let checked = analyze(&cluster);
+
     let summary = summary(&checked);
-    assert!(summary.starts_with("50 users differ") && summary.ends_with("; and 47 more."), "{summary}");
-    assert!(summary.len() < 400 && !summary.contains('\u{1b}'), "{summary}");
+    assert!(summary.starts_with("50 users differ"), "{summary}");
+    assert!(summary.ends_with("; and 47 more."), "{summary}");
+    assert!(summary.len() < 400, "{summary}");
+    assert!(!summary.contains('\u{1b}'), "{summary}");
     assert_eq!(evidence(checked.finding(CODE), "missing_users").matches("[2J").count(), 10);
 }
 
@@ -193,9 +218,13 @@ fn anonymised_capture_has_the_difference_without_the_names() {
     let cluster = change(healthy(), &["m1", "m2", "m3", "r1"], |cluster, name| cluster.user(name, "billing"));
     let mut replies =
         cluster.refuse("r3", CommandId::AclUsers, "NOPERM User billing has no permissions").replies();
+
     Anonymiser::from_replies(&replies).anonymise(&mut replies);
     let mut bytes = Vec::new();
-    replies.iter().flat_map(|node| &node.command_replies).for_each(|it| it.reply.write_resp(&mut bytes));
+    for command in replies.iter().flat_map(|node| &node.command_replies) {
+        command.reply.write_resp(&mut bytes);
+    }
+
     assert!(!String::from_utf8_lossy(&bytes).contains("billing"));
     assert!(summary(&Analyzer::new().replies(&replies)).contains("user-1 (missing on 10.0.0.5:6379)"));
 }
@@ -207,6 +236,7 @@ fn managed_services_differ_only_in_the_functions_of_owners() {
         analyzer.setup.service.service = Service::find("elasticache");
         analyzer.poll(cluster)
     };
+
     let cluster =
         with_functions(healthy(), &ALL, 1, 1).join("new").user("m1", "app").setting("r1", "timeout", "9");
     assert!(poll(&with_modules(cluster, &["m2"], &[("search", 1)])).is_clear(CODE));
@@ -225,6 +255,7 @@ fn only_the_handover_that_exposes_a_difference_has_it_as_a_risk() {
     let cluster = change(healthy(), &["m1", "m2", "r2", "r3"], |cluster, name| cluster.user(name, "app"));
     let cluster = with_modules(cluster.setting("r1", "timeout", "9"), &["m1", "r3"], &[("bf", 1)]);
     let result = Timeline::new().poll(&cluster, 2).0;
+
     let risks = |name| {
         let answer = StopSimulation::new(&result).stop(&[result.view.index_of(cluster.id(name)).unwrap()]);
         assert_eq!(answer.handovers.is_empty(), name == "r1");
@@ -232,11 +263,15 @@ fn only_the_handover_that_exposes_a_difference_has_it_as_a_risk() {
             answer.risks.into_iter().filter(|risk| risk.code == CODE).map(|risk| risk.content.summary),
         )
     };
+
     let of_first = risks("m1");
     assert_eq!(of_first.len(), 3, "{of_first:?}");
     assert_eq!(
         of_first[2],
         "Requests may fail after the handover to 10.0.0.4:6379. 1 user differs between nodes, on 10.0.0.4:6379. Found: app (missing on 10.0.0.4:6379)."
     );
-    assert!(["m2", "m3", "r1"].into_iter().all(|name| risks(name).is_empty()));
+
+    for name in ["m2", "m3", "r1"] {
+        assert!(risks(name).is_empty(), "{name}");
+    }
 }

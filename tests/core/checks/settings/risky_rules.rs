@@ -17,6 +17,7 @@ fn read_limits(ignored: &str) -> Result<Limits, String> {
     let cluster =
         format!("{{ name: a, seeds: ['127.0.0.1:1'], limits: {{ ignored_risky_settings: {ignored} }} }}");
     std::fs::write(&file, format!("clusters: [{cluster}]")).unwrap();
+
     let loaded = load(&Sources { file: Some(file), ..Sources::default() });
     loaded.map(|config| config.clusters[0].limits.clone()).map_err(|errors| errors.to_string())
 }
@@ -24,10 +25,12 @@ fn read_limits(ignored: &str) -> Result<Limits, String> {
 fn poll(cluster: &Cluster, ignored: &str, polls: u32) -> CheckedPoll {
     let mut analyzer = Analyzer::new();
     analyzer.setup.limits = read_limits(ignored).unwrap();
-    (0..polls)
-        .map(|poll| analyzer.poll(&cluster.clone().later(Duration::from_secs(5) * poll)))
-        .last()
-        .unwrap()
+
+    let mut last = None;
+    for poll in 0..polls {
+        last = Some(analyzer.poll(&cluster.clone().later(Duration::from_secs(5) * poll)));
+    }
+    last.unwrap()
 }
 
 fn with_settings(settings: &[(&str, &str)]) -> Cluster {
@@ -44,6 +47,7 @@ fn with_settings(settings: &[(&str, &str)]) -> Cluster {
 fn validity_factor_of_zero_is_a_note_that_can_be_turned_off() {
     let cluster = with_settings(&[(VALIDITY_FACTOR, "0")]);
     let checked = poll(&cluster, "[]", 2);
+
     assert!(checked.is_clear_so_far("config_risky"));
     let [note] = checked.0.notes.as_slice() else { panic!("{:?}", checked.0.notes) };
     assert_eq!(note.code, "replica_age_unlimited");
@@ -62,6 +66,7 @@ fn validity_factor_of_zero_is_a_note_that_can_be_turned_off() {
 fn ignored_setting_leaves_the_other_rules_on() {
     let cluster = with_settings(&[("cluster-node-timeout", "1000"), ("min-replicas-to-write", "1")]);
     let summary = |ignored| poll(&cluster, ignored, 2).finding("config_risky").summary.clone();
+
     assert!(summary("[]").starts_with("2 risky settings on "));
     assert!(
         summary("[cluster-node-timeout]")
@@ -71,6 +76,7 @@ fn ignored_setting_leaves_the_other_rules_on() {
         summary("[Min-Replicas-To-Write]")
             .starts_with("1 risky setting on 10.0.0.1:6379 and 5 more: cluster-node-timeout.")
     );
+
     // One text with commas is the form of environment variables.
     assert!(
         poll(&cluster, "'cluster-node-timeout, min-replicas-to-write'", 2).is_clear_so_far("config_risky")
@@ -80,14 +86,17 @@ fn ignored_setting_leaves_the_other_rules_on() {
 #[test]
 fn check_needs_no_write_rate_when_both_rules_about_buffers_are_off() {
     let is_clear = |ignored| poll(&Cluster::healthy(3, 1), ignored, 1).is_clear("config_risky");
-    assert!(!is_clear("[repl-backlog-size]") && !is_clear("[client-output-buffer-limit]"));
+    assert!(!is_clear("[repl-backlog-size]"));
+    assert!(!is_clear("[client-output-buffer-limit]"));
     assert!(is_clear("[repl-backlog-size, client-output-buffer-limit]"));
 }
 
 #[test]
 fn unknown_rule_is_an_error_that_lists_the_documented_rules() {
     let error = read_limits("[maxmemory, node-timeout]").unwrap_err();
-    assert!(error.contains("ignored_risky_settings[1]") && error.lines().count() == 1, "{error}");
+    assert!(error.contains("ignored_risky_settings[1]"), "{error}");
+    assert_eq!(error.lines().count(), 1, "{error}");
+
     let (_, wanted) =
         error.split_once("\"node-timeout\" is no rule of config_risky: wanted one of ").expect(&error);
     let (_, section) =

@@ -16,12 +16,15 @@ fn risky_settings_are_reported_with_a_better_value() {
     let all = |setting: &'static str, value: &'static str| {
         on_all(healthy(), |cluster, name| cluster.setting(name, setting, value))
     };
+
     fires(all("cluster-node-timeout", "1000"), "cluster-node-timeout");
     fires(all("cluster-node-timeout", "90000"), "cluster-node-timeout");
+
     let small_buffer = all("client-output-buffer-limit", "normal 0 0 0 slave 100000 0 0 pubsub 0 0 0");
     let redis62 = |cluster| on_all(cluster, |c, name| c.info(name, "mem_total_replication_buffers", ""));
     fires(redis62(small_buffer.clone()), "client-output-buffer-limit");
     fires(all("maxmemory", "0").info("m1", "used_memory_rss", "20000000000"), "maxmemory");
+
     for quiet in [
         all("maxmemory", "0"),
         all("cluster-node-timeout", "2000"),
@@ -36,11 +39,18 @@ fn risky_settings_are_reported_with_a_better_value() {
 #[test]
 fn backlog_smaller_than_recent_writes_is_reported() {
     let written = |offset: u64| healthy().offset("m1", offset).offset("r1", offset);
+
     let mut watch = PollSequence::default();
-    let quiet = (0..6).map(|n| watch.poll(&written(1_000_000 + n * 50_000)).is_clear_so_far("config_risky"));
-    assert!(quiet.collect::<Vec<_>>().iter().all(|clear| *clear));
+    for poll in 0..6 {
+        assert!(watch.poll(&written(1_000_000 + poll * 50_000)).is_clear_so_far("config_risky"));
+    }
+
     let mut watch = PollSequence::default();
-    let last = (0..6).map(|n| watch.poll(&written(1_000_000 + n * 500_000))).last().unwrap();
+    for poll in 0..5 {
+        watch.poll(&written(1_000_000 + poll * 500_000));
+    }
+    let last = watch.poll(&written(1_000_000 + 5 * 500_000));
+
     assert_eq!(last.firing_of(&SETUP_CHECKS), ["config_risky"]);
     let finding = last.finding("config_risky");
     assert!(
@@ -54,30 +64,37 @@ fn backlog_smaller_than_recent_writes_is_reported() {
 fn poll_written_shard(dataset: u64, change: impl Fn(Cluster, u64) -> Cluster) -> CheckedPoll {
     let mut watch = PollSequence::default();
     watch.analyzer.setup.limits.ignored_risky_settings = vec!["repl-backlog-size".to_owned()];
-    let polls = (0..25).map(|poll| {
-        let cluster = ["m1", "r1"].iter().fold(healthy(), |cluster, name| {
-            cluster
+
+    let mut last = None;
+    for poll in 0..25 {
+        let mut cluster = healthy();
+        for name in ["m1", "r1"] {
+            cluster = cluster
                 .offset(name, poll * 70_000_000)
                 .setting(name, "repl-backlog-size", "268435456")
                 .setting(name, "maxmemory", "9000000000")
                 .info(name, "maxmemory", "9000000000")
                 .info(name, "used_memory", &(dataset + 270_000_000).to_string())
-                .info(name, "used_memory_dataset", &dataset.to_string())
-        });
-        watch.poll(&change(cluster, poll))
-    });
-    polls.reduce(|_, last| last).unwrap()
+                .info(name, "used_memory_dataset", &dataset.to_string());
+        }
+        last = Some(watch.poll(&change(cluster, poll)));
+    }
+    last.unwrap()
 }
 
 #[test]
 fn output_buffer_must_hold_the_writes_of_a_full_sync_of_this_dataset() {
     assert!(poll_written_shard(25_000_000, |cluster, _| cluster).is_clear("config_risky"));
+
     let large = poll_written_shard(2_000_000_000, |cluster, _| cluster);
     let summary = &large.finding("config_risky").summary;
     assert!(summary.contains("disconnected at 268.4 MB, but a full sync of about 40"), "{summary}");
+
     let commands = commands(&large, "config_risky").join("\n");
     assert!(commands.contains("client-output-buffer-limit"), "{commands}");
-    assert!(!commands.contains("maxmemory") && !commands.contains("repl-backlog-size"), "{commands}");
+    assert!(!commands.contains("maxmemory"), "{commands}");
+    assert!(!commands.contains("repl-backlog-size"), "{commands}");
+
     let slow = poll_written_shard(25_000_000, |it, _| it.info("m1", "rdb_last_bgsave_time_sec", "30"));
     assert!(slow.finding("config_risky").summary.contains("a full sync of about 30"));
 }
@@ -86,12 +103,10 @@ fn output_buffer_must_hold_the_writes_of_a_full_sync_of_this_dataset() {
 fn output_buffer_that_has_overflowed_is_reported_whatever_the_dataset_is() {
     let checked = poll_written_shard(25_000_000, |cluster, poll| {
         let count = u64::from(poll >= 3).to_string();
-        cluster.info("m1", "sync_full", &count).info(
-            "m1",
-            "client_output_buffer_limit_disconnections",
-            &count,
-        )
+        let cluster = cluster.info("m1", "sync_full", &count);
+        cluster.info("m1", "client_output_buffer_limit_disconnections", &count)
     });
+
     assert!(checked.finding("config_risky").summary.contains("client-output-buffer-limit"));
     assert_eq!(checked.finding("resync_loop").situation, "buffers_too_small");
 }

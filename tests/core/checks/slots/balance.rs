@@ -10,6 +10,7 @@ fn uneven_slots_are_compared_with_the_mean() {
     let uneven = poll_once(&healthy().assign("m1", 5461..=7000));
     assert_eq!(uneven.firing_of(&SETUP_CHECKS), ["slots_imbalanced"]);
     assert_eq!(evidence(uneven.finding("slots_imbalanced"), "above_mean"), "0.28");
+
     assert!(poll_once(&healthy().assign("m1", 5461..=6200).join("m4")).is_clear("slots_imbalanced"));
     assert!(poll_once(&healthy().hide("m1").hide("m2")).unknown("slots_imbalanced").contains("voting"));
 }

@@ -25,6 +25,7 @@ fn owner_without_replicas_and_files_leaves_only_a_backup() {
     });
     let situation =
         find_situation("slots_uncovered", with_keys(volatile, &["m1"], 1000), |it| failed(it, "m1"));
+
     assert_eq!(situation, "only_a_backup_has_the_keys");
 }
 

@@ -16,7 +16,8 @@ fn three_outages_page_together_unless_each_has_paged() {
     let healthy = Cluster::healthy(3, 1);
     let lowered = CheckSettings { enabled: None, severity: Some(Severity::P2), hold: None };
     let delayed = CheckSettings { hold: Some(Duration::from_secs(120)), ..CheckSettings::default() };
-    // Polls until the peers flag the owner, and from then on.
+
+    // The polls until the peers flag the owner, the polls after that, and the settings of `slots_uncovered`.
     for (unflagged, flagged, settings) in [
         (1, 2, None),
         (8, 2, None),
@@ -25,12 +26,12 @@ fn three_outages_page_together_unless_each_has_paged() {
         (1, 7, Some(lowered)),
         (1, 7, Some(delayed)),
     ] {
-        let (mut timeline, mut pages) = (Timeline::new(), 0);
-        timeline
-            .analyzer
-            .setup
-            .overrides
-            .extend(settings.map(|settings| ("slots_uncovered".into(), settings)));
+        let mut timeline = Timeline::new();
+        if let Some(settings) = settings {
+            timeline.analyzer.setup.overrides.insert("slots_uncovered".into(), settings);
+        }
+
+        let mut pages = 0;
         timeline.poll(&healthy, 1);
         for _ in 0..3 {
             timeline.poll(&healthy.clone().kill("m1"), unflagged);
@@ -39,6 +40,7 @@ fn three_outages_page_together_unless_each_has_paged() {
             pages += due.filter(|alert| alert.severity == Severity::P1).count();
             timeline.poll(&healthy, 2);
         }
+
         let is_flapping = timeline.poll(&healthy, 1).is_due("slots_flapping") == Some(true);
         assert_eq!(is_flapping, pages == 0, "{unflagged} {flagged} {settings:?}");
     }
@@ -55,23 +57,27 @@ enum Delay {
     ExporterPauses,
     /// It serves its clients as usual, and gets the commands late.
     OnTheWayThere,
-    /// The same without clients. It is probed between all polls, and the delay holds up the probe, too.
+    /// Like `OnTheWayThere`, without clients. It is probed between all polls, and the delay holds up the probe, too.
     WithProbes,
     Sleeps,
     Computes,
-    /// The same while its slow log grows, which shows neither when it was blocked nor for how long.
+    /// Like `OnTheWayThere`, while its slow log grows, which shows neither when it was blocked nor for how long.
     SlowLog,
 }
 
 /// Polls a cluster whose first primary has so many late replies, with four normal ones before each.
 fn poll_with_delays(delay: Delay, count: u64) -> CheckedPoll {
     const LATE: Duration = Duration::from_secs(2);
-    let (mut timeline, mut cycles, mut busy, mut last) = (Timeline::new(), 0, 0, None);
+    let mut timeline = Timeline::new();
+    let mut cycles = 0;
+    let mut busy = 0;
+    let mut last = None;
     let run_after = match delay {
         Delay::OnTheWayBack | Delay::ExporterPauses => 0,
         Delay::BothWays => 500,
         _ => 2000,
     };
+
     for poll in 1..=5 * count + 1 {
         let is_late = poll % 5 == 0;
         // The counters are those of the moment in which the server ran INFO.
@@ -91,6 +97,7 @@ fn poll_with_delays(delay: Delay, count: u64) -> CheckedPoll {
                 Some(Box::new(move |node| node.exporter_connections = poll - poll / 5));
         }
         busy += millis * 100 + if delay == Delay::Computes { blocked * 1000 } else { 0 };
+
         let mut cluster = timeline.advance(&Cluster::healthy(3, 1));
         cluster = cluster.info("m1", "eventloop_cycles", &cycles.to_string());
         cluster = cluster.info("m1", "eventloop_duration_sum", &busy.to_string());
@@ -101,6 +108,7 @@ fn poll_with_delays(delay: Delay, count: u64) -> CheckedPoll {
         } else if is_late {
             cluster = cluster.clock_ahead("m1", Duration::from_millis(run_after));
         }
+
         let mut replies = cluster.replies();
         let slow_commands = if delay == Delay::SlowLog { poll / 5 } else { 0 };
         replies[0].duration += wait;
@@ -126,24 +134,30 @@ fn late_replies_page_only_if_the_server_shows_that_it_was_blocked() {
         let seconds = checked.0.history.service.unserved.map(|time| (time / 5461.0).round());
         assert_eq!(seconds, [0.0, 6.0, 0.0, 0.0], "{delay:?}");
     }
+
     for delay in [Delay::OnTheWayThere, Delay::SlowLog] {
         let unproven = poll_with_delays(delay, 5);
-        assert!(unproven.is_clear("slots_flapping") && unproven.is_clear("slots_interrupted"));
+        assert!(unproven.is_clear("slots_flapping"));
+        assert!(unproven.is_clear("slots_interrupted"));
         assert_eq!(unproven.0.history.service.unserved, [0.0; 4]);
     }
+
     assert!(poll_with_delays(Delay::WithProbes, 5).is_clear("slots_flapping"));
+
     let disproven = poll_with_delays(Delay::OnTheWayBack, 5);
     // Replies of only one node are late, as with packet loss: that is worth a P2, but no slot was unserved.
-    assert_eq!((disproven.firing(), disproven.0.history.service.unserved), (vec!["node_slow"], [0.0; 4]));
+    assert_eq!(disproven.firing(), vec!["node_slow"]);
+    assert_eq!(disproven.0.history.service.unserved, [0.0; 4]);
 }
 
 #[test]
 fn reply_that_is_held_up_after_the_server_ran_the_commands_is_no_stall() {
-    let outcomes = [Delay::OnTheWayBack, Delay::BothWays, Delay::ExporterPauses].map(|delay| {
+    for delay in [Delay::OnTheWayBack, Delay::BothWays, Delay::ExporterPauses] {
         let firing = poll_with_delays(delay, 3).firing();
-        (delay, firing.contains(&"node_stalled"), firing.contains(&"slots_flapping"))
-    });
-    assert_eq!(outcomes, outcomes.map(|(delay, ..)| (delay, false, false)));
+
+        assert!(!firing.contains(&"node_stalled"), "{delay:?}");
+        assert!(!firing.contains(&"slots_flapping"), "{delay:?}");
+    }
 }
 
 #[test]
@@ -158,6 +172,7 @@ fn steps_against_repeated_gaps_follow_from_what_the_owner_reported() {
             timeline.poll(&healthy, 2);
             timeline.poll(&broken, 2);
         }
+
         assert_eq!(timeline.poll(&healthy, 2).finding("slots_flapping").situation, situation);
     }
 }

@@ -51,10 +51,12 @@ fn owner_that_nobody_reaches_is_uncovered_and_its_replica_is_promoted() {
     ] {
         for checked in [poll_once(&cluster), poll_twice(&healthy(), &cluster)] {
             assert_eq!(checked.0.view.coverage.owner_unreachable.len(), 5461, "{case}");
+
             let commands = checked.shown_commands("slots_uncovered");
             assert!(commands[0].contains(PROMOTION), "{case}: {commands:?}");
             assert_eq!(commands[0].contains("--without-election"), case == "clocks", "{commands:?}");
             assert!(is_replaceable(&checked), "{case}");
+
             let summary = &checked.finding("slots_uncovered").summary;
             assert_eq!(summary.contains("clock"), case == "clocks", "{summary}");
         }
@@ -82,6 +84,7 @@ fn owner_that_another_node_may_reach_is_neither_uncovered_nor_replaced() {
         ("login", stopped_for(120).lock_out("m1")),
     ] {
         let checked = poll_twice(&cluster, &cluster);
+
         assert_eq!(checked.0.view.coverage.count_uncovered(), 0, "{case}");
         assert!(!is_replaceable(&checked), "{case}");
     }
@@ -102,6 +105,7 @@ fn owner_stays_uncovered_when_the_clocks_pass_its_last_pong() {
 fn only_peers_that_get_replies_see_a_node_alive() {
     let describe = |cluster| poll_once(&cluster).finding("node_unreachable").summary.clone();
     assert!(describe(healthy().hide("m1")).contains("5 peers see it alive"));
+
     for cluster in [
         with_dead_host(),
         with_clocks_set_back(healthy().black_hole("m1")),
@@ -129,6 +133,8 @@ fn nothing_is_called_served_while_the_primaries_refuse_commands() {
     let replaced = stopped_for(20).promote("r1");
     let refusing = on_all(replaced, |cluster, name| cluster.cluster_info(name, "cluster_state", "fail"));
     let checked = poll_all(&[healthy(), refusing.clone(), refusing]);
+
     let summary = &checked.finding("node_failed").summary;
-    assert!(summary.contains("has taken over") && !summary.contains("serve"), "{summary}");
+    assert!(summary.contains("has taken over"), "{summary}");
+    assert!(!summary.contains("serve"), "{summary}");
 }
