@@ -21,6 +21,7 @@ fn with_port_zero(mut cluster: Cluster) -> Cluster {
 #[test]
 fn redirects_to_port_zero_are_a_lost_address() {
     let checked = analyze(&with_port_zero(Cluster::healthy(3, 1)));
+
     assert_eq!(checked.firing_of(&[CHECK]), [CHECK]);
     assert_eq!(
         commands(&checked, CHECK)[0],
@@ -32,12 +33,14 @@ fn redirects_to_port_zero_are_a_lost_address() {
 fn port_zero_of_a_node_without_the_protocol_of_the_exporter_is_wrong_only_before_7_2() {
     let cluster =
         with_port_zero(Cluster::healthy(3, 1)).silent("m1", QueryError::Tls("no port for TLS".to_owned()));
+
     assert!(analyze(&cluster).is_clear(CHECK));
+
     let old = analyze(&cluster.info("m2", "redis_version", "7.0.15"));
     assert_eq!(old.finding(CHECK).situation, "wrong_announced_address");
 }
 
-/// These primaries send clients to another host or port, where the exporter gets this error. They reply at their own address.
+/// The named primaries send clients to another host or port, where the exporter gets `error`. They reply at their own address.
 fn announce(
     mut cluster: Cluster,
     names: &[&str],
@@ -48,15 +51,17 @@ fn announce(
     let mut failed = Vec::new();
     for name in names {
         let own = cluster.address(name);
-        let announced = value.parse().map_or_else(
-            |_| Address::new(value, 7000 + failed.len() as u16),
-            |port| Address::new(&own.host, port),
-        );
+        let announced = match value.parse() {
+            Ok(port) => Address::new(&own.host, port),
+            Err(_) => Address::new(value, 7000 + failed.len() as u16),
+        };
+
         cluster = cluster
             .setting(name, setting, value)
             .everywhere(name, |row| row.address = Some(announced.clone()));
         failed.push(Replies::from_error(Target::Tcp(announced), START, Default::default(), error.clone()));
     }
+
     Analyzer::new().replies(&[cluster.server(Server::Valkey9).replies(), failed].concat())
 }
 
@@ -68,6 +73,7 @@ fn refused() -> QueryError {
 fn wrong_address_for_clients_is_lost_although_replicas_are_connected() {
     let timeout = QueryError::Timeout { during: "connecting", after_ms: 2000 };
     let healthy = || Cluster::healthy(3, 1);
+
     let port = announce(healthy(), &["m1"], "cluster-announce-client-port", "7999", &refused());
     assert_eq!(
         commands(&port, CHECK)[0],
@@ -77,8 +83,10 @@ fn wrong_address_for_clients_is_lost_although_replicas_are_connected() {
         port.0.notes.iter().all(|note| !note.content.summary.contains("address_map")),
         "a map would hide it"
     );
+
     let all_ports = announce(healthy(), &PRIMARIES, "cluster-announce-client-port", "7999", &refused());
     assert_eq!(all_ports.findings(CHECK).len(), 3);
+
     let host = announce(healthy(), &["m1"], "cluster-announce-client-ipv4", "192.0.2.1", &timeout);
     assert_eq!(host.firing_of(&[CHECK]), [CHECK]);
 }
@@ -88,16 +96,14 @@ fn addresses_for_clients_of_another_network_do_not_page() {
     let outside =
         announce(Cluster::healthy(3, 1), &PRIMARIES, "cluster-announce-client-ipv4", "192.0.2.1", &refused());
     assert!(outside.is_clear(CHECK));
+
     // The port belongs to the host name, which leads to a load balancer.
     let mut by_name = Cluster::healthy(3, 1);
     for name in by_name.names() {
-        by_name = by_name.hostname(&name, "redis.example").setting(
-            &name,
-            "cluster-preferred-endpoint-type",
-            "hostname",
-        );
+        by_name = by_name.hostname(&name, "redis.example");
+        by_name = by_name.setting(&name, "cluster-preferred-endpoint-type", "hostname");
     }
-    assert!(
-        announce(by_name, &PRIMARIES, "cluster-announce-client-port", "7999", &refused()).is_clear(CHECK)
-    );
+
+    let balanced = announce(by_name, &PRIMARIES, "cluster-announce-client-port", "7999", &refused());
+    assert!(balanced.is_clear(CHECK));
 }

@@ -23,6 +23,7 @@ fn move_replica() -> Cluster {
 fn primary_that_calls_itself_by_an_address_that_cannot_be_its_own_is_reported() {
     for host in ["127.0.0.1", "::1", "10.0.0.2"] {
         let checked = poll_once(&calls_itself(healthy(), "m1", host));
+
         assert_eq!(checked.finding(CODE).situation, "own_address_is_wrong", "{host}");
         assert!(checked.shown_commands(CODE)[0].ends_with("CLUSTER MEET 10.0.0.1 6379 16379"), "{host}");
     }
@@ -31,16 +32,18 @@ fn primary_that_calls_itself_by_an_address_that_cannot_be_its_own_is_reported() 
 #[test]
 fn old_address_of_a_restarted_replica_is_a_risk_until_it_is_promoted() {
     let checked = poll_all(&[healthy(), move_replica()]);
-    assert!(checked.is_clear(CODE) && checked.0.notes.is_empty());
+    assert!(checked.is_clear(CODE));
+    assert!(checked.0.notes.is_empty());
+
     let has_risk = |name| {
         let index = checked.0.view.index_of(healthy().id(name)).unwrap();
-        StopSimulation::new(&checked.0)
-            .stop(&[index])
-            .risks
-            .iter()
-            .any(|risk| risk.code == "own_address_differs")
+        let risks = StopSimulation::new(&checked.0).stop(&[index]).risks;
+        risks.iter().any(|risk| risk.code == "own_address_differs")
     };
-    assert_eq!(["m1", "r1", "m2"].map(has_risk), [true, false, false]);
+    assert!(has_risk("m1"));
+    assert!(!has_risk("r1"));
+    assert!(!has_risk("m2"));
+
     let promoted = poll_all(&[healthy(), move_replica(), move_replica().promote("r1")]);
     assert_eq!(evidence(promoted.finding(CODE), "own_address"), "before_restart");
 }
@@ -58,6 +61,7 @@ fn own_address_does_not_matter_if_peers_have_the_same_or_clients_get_names() {
     let named = on_all(calls_itself(healthy(), "m1", "127.0.0.1"), |it, name| {
         it.hostname(name, name).setting(name, "cluster-preferred-endpoint-type", "hostname")
     });
+
     for cluster in [local, named, calls_itself(healthy(), "r1", "127.0.0.1")] {
         assert!(poll_once(&cluster).is_clear(CODE));
     }

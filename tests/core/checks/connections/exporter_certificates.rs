@@ -2,6 +2,7 @@
 
 use redis_cluster_exporter::model::errors::QueryError;
 
+use crate::checks::polls::on_all;
 use crate::common::scenario::{analyze_second, steps};
 use crate::common::simulated_cluster::Cluster;
 
@@ -16,10 +17,10 @@ fn first_step_names_the_cause_and_keeps_the_verification() {
         ("received fatal alert: BadCertificate", "cert_file"),
     ] {
         let healthy = Cluster::healthy(3, 1);
-        let lock_out =
-            |cluster: Cluster, name: &String| cluster.silent(name, QueryError::Tls(error.to_owned()));
-        let failing = healthy.names().iter().fold(healthy.clone(), lock_out);
+        let failing = on_all(healthy.clone(), |it, name| it.silent(name, QueryError::Tls(error.to_owned())));
+
         let steps = steps(&analyze_second(&healthy, &failing), "view_incomplete");
+
         assert!(steps[0].text.contains(setting), "{error}: {steps:#?}");
         assert!(!steps[0].text.contains("insecure"), "{error}: {steps:#?}");
         assert!(steps.iter().all(|step| step.commands.is_empty()), "{error}: {steps:#?}");

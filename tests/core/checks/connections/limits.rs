@@ -11,7 +11,9 @@ use crate::common::simulated_cluster::Cluster;
 #[test]
 fn clients_near_maxclients_are_reported() {
     let crowded = healthy().info("m1", "connected_clients", "7990");
+
     let checked = poll_once(&crowded);
+
     assert_eq!(checked.firing_of(&NODE_CHECKS), ["clients_near_limit"]);
     let finding = checked.finding("clients_near_limit");
     assert_eq!(
@@ -23,6 +25,7 @@ fn clients_near_maxclients_are_reported() {
         EvidenceValue::Count(8001),
         "clients, one replica, ten bus links"
     );
+
     let rejecting = healthy().info("m1", "rejected_connections", "10");
     let checked = poll_twice(&healthy(), &rejecting);
     assert_eq!(checked.firing_of(&NODE_CHECKS), ["clients_near_limit"]);
@@ -35,9 +38,11 @@ fn clients_near_maxclients_are_reported() {
         poll_twice(&rejecting, &rejecting).is_clear("clients_near_limit"),
         "rejected before the previous poll"
     );
+
     let busy = healthy().info("m1", "connected_clients", "7989");
     assert!(poll_twice(&busy, &busy).is_clear("clients_near_limit"));
     assert!(poll_once(&healthy()).unknown("clients_near_limit").contains("earlier poll"));
+
     let full = QueryError::Rejected("ERR max number of clients reached".to_owned());
     let rejected = poll_once(&healthy().silent("m2", full));
     assert!(rejected.finding("clients_near_limit").summary.contains("All connections of 10.0.0.2:6379"));
@@ -45,11 +50,14 @@ fn clients_near_maxclients_are_reported() {
 
 #[test]
 fn evicted_clients_and_refused_readers_are_reported_while_they_rise() {
-    for (node, field, value) in [("m1", "evicted_clients", "3"), ("r1", "errorstat_MASTERDOWN", "count=500")]
-    {
-        let (healthy, mut timeline) = (Cluster::healthy(3, 1), Timeline::new());
+    let counters = [("m1", "evicted_clients", "3"), ("r1", "errorstat_MASTERDOWN", "count=500")];
+
+    for (node, field, value) in counters {
+        let healthy = Cluster::healthy(3, 1);
+        let mut timeline = Timeline::new();
         timeline.poll(&healthy, 1);
         let risen = healthy.info(node, field, value);
+
         assert_eq!(timeline.poll(&risen, 2).firing(), ["clients_rejected"]);
         assert!(timeline.poll(&risen, 14).is_clear("clients_rejected"));
     }
@@ -57,7 +65,8 @@ fn evicted_clients_and_refused_readers_are_reported_while_they_rise() {
 
 #[test]
 fn refusals_of_monitoring_by_a_replica_are_no_rejected_clients() {
-    // The counts are those of the five seconds between two polls.
+    // The case, the commands of the exporter, the refusals, and whether they are reported. The counts are those of the five
+    // seconds between two polls.
     for (case, own_commands, refusals, is_reported) in [
         ("a health probe in each second", 0, 5, false),
         ("the commands of the exporter", 40, 40, false),

@@ -51,6 +51,7 @@ struct Probed {
     certificate_end: Option<WallTime>,
     accepted: u64,
     rejected: u64,
+    /// The rejected connections that were probes of the exporter.
     own: u64,
 }
 
@@ -75,9 +76,12 @@ impl Probed {
         self.cluster = change(self.cluster.clone());
     }
 
-    /// Polls so many times. Before each poll, so many connections of other clients are accepted, and so many rejected.
+    /// Polls `polls` times. Before each poll, `accepted` connections of other clients are accepted, and `rejected` ones rejected.
     fn poll(&mut self, polls: u32, accepted: u64, rejected: u64) -> CheckedPoll {
-        (0..polls).map(|_| self.poll_once(accepted, rejected)).last().unwrap()
+        for _ in 1..polls {
+            self.poll_once(accepted, rejected);
+        }
+        self.poll_once(accepted, rejected)
     }
 
     fn poll_once(&mut self, accepted: u64, rejected: u64) -> CheckedPoll {
@@ -86,29 +90,35 @@ impl Probed {
         self.own += u64::from(is_rejected);
         self.accepted += accepted;
         self.rejected += rejected + u64::from(is_rejected);
-        let (name, counts) = (self.names[0], [self.accepted, self.rejected].map(|count| count.to_string()));
+
+        let name = self.names[0];
+        let all_accepted = self.accepted.to_string();
+        let all_rejected = self.rejected.to_string();
         self.change(|cluster| {
             let cluster = cluster.later(Duration::from_secs(INTERVAL));
-            cluster.info(name, "total_connections_received", &counts[0]).info(
-                name,
-                "rejected_connections",
-                &counts[1],
-            )
+            let cluster = cluster.info(name, "total_connections_received", &all_accepted);
+            cluster.info(name, "rejected_connections", &all_rejected)
         });
+
         let addresses = Vec::from_iter(self.names.iter().map(|name| self.cluster.address(name).to_string()));
-        let (failure, failures, own, end) =
-            (self.failure.clone(), self.failures, self.own, self.certificate_end);
+        let failure = self.failure.clone();
+        let failures = self.failures;
+        let own = self.own;
+        let end = self.certificate_end;
         self.analyzer.add_to_snapshot = Some(Box::new(move |snapshot| {
             let is_meant = addresses.iter().any(|address| snapshot.target.to_string().ends_with(address));
-            snapshot.connection_probe = match failure.clone().filter(|_| is_meant) {
+            snapshot.connection_probe = match failure.clone() {
                 _ if snapshot.query_result.is_err() => ConnectionProbe::NoReply,
-                Some((error, cause)) => ConnectionProbe::Failed { error, cause, failures },
-                None => ConnectionProbe::Succeeded(None),
+                Some((error, cause)) if is_meant => ConnectionProbe::Failed { error, cause, failures },
+                _ => ConnectionProbe::Succeeded(None),
             };
+
             if is_meant {
-                (snapshot.exporter_connections, snapshot.certificate_expiry.server) = (own, end);
+                snapshot.exporter_connections = own;
+                snapshot.certificate_expiry.server = end;
             }
         }));
+
         self.analyzer.poll(&self.cluster)
     }
 }
@@ -140,6 +150,7 @@ fn without_descriptors() -> Probed {
 fn single_failed_probe_starts_nothing() {
     let mut probed = Probed::new(&["m1"]);
     assert!(probed.poll(8, 50, 0).is_clear(CHECK));
+
     for failure in [dropped(), wrong_password(), expired(), protected()] {
         probed.failure = Some(failure);
         assert_eq!(probed.poll(1, 0, 0).firing(), [""; 0]);
@@ -156,16 +167,20 @@ fn recorded_replies_have_no_result() {
 #[test]
 fn full_primary_that_rejects_applications_pages_once() {
     let mut probed = at_limit("m1");
+
     let checked = probed.poll(2, 0, 100);
+
     assert_eq!(checked.firing(), [CHECK, "node_unreachable", "clients_near_limit"]);
     let finding = checked.finding(CHECK);
-    assert_eq!((finding.situation, finding.impact), ("limit_reached", None));
+    assert_eq!(finding.situation, "limit_reached");
+    assert_eq!(finding.impact, None);
     checked.assert_steps(CHECK, &["Stop instances", "Raise the limit"]);
     assert!(commands(&checked, CHECK)[0].ends_with("CONFIG SET maxclients 20000"));
     for consequence in ["node_unreachable", "clients_near_limit"] {
         assert_eq!(checked.shown_steps(consequence), ["See connections_refused"]);
     }
-    // Alertmanager inhibits the others. The rules of 0.3.0 have no alert for the first.
+
+    // All three alerts are due, and Alertmanager inhibits the last two. The rules of 0.3.0 have no alert for the first.
     let later = probed.poll(70, 0, 100);
     assert_eq!(due(&later), [CHECK, "node_unreachable", "clients_near_limit"]);
     assert_eq!(evidence(later.finding(CHECK), "rejected"), "20.0/s", "without the exporter's own");
@@ -180,21 +195,28 @@ fn full_primary_that_rejects_applications_pages_once() {
 fn alert_about_the_limit_ends_with_the_page_and_does_not_delay_it() {
     let mut probed = at_limit("m1");
     assert_eq!(probed.poll(70, 0, 100).is_due("clients_near_limit"), Some(true));
+
     probed.change(|cluster| cluster.info("m1", "connected_clients", "1"));
     probed.failure = None;
+
     let later = probed.poll(22, 50, 0);
-    assert_eq!([CHECK, "clients_near_limit"].map(|code| later.is_due(code)), [Some(false), Some(false)]);
+
+    assert_eq!(later.is_due(CHECK), Some(false));
+    assert_eq!(later.is_due("clients_near_limit"), Some(false));
 }
 
 #[test]
 fn alerts_about_an_expired_certificate_become_due_during_the_page() {
     let mut probed = Probed::new(&["m1"]);
-    (probed.failure, probed.certificate_end) = (Some(expired()), Some(WallTime(START.0)));
+    probed.failure = Some(expired());
+    probed.certificate_end = Some(WallTime(START.0));
     probed.analyzer.setup.interval = Duration::from_secs(300);
+
     for _ in 0..13 {
         probed.change(|cluster| cluster.later(Duration::from_secs(300 - INTERVAL)));
         probed.poll(1, 0, 0);
     }
+
     assert_eq!(due(&probed.poll(1, 0, 0)), [CHECK, "node_unreachable", "full_within_hours", "cert_expiring"]);
 }
 
@@ -205,6 +227,7 @@ fn page_inhibits_the_alerts_about_limit_and_certificate_only_in_its_shard() {
     let rules = Vec::from_iter(
         rules.filter(|rule| rule["source_matchers"].to_string().contains("ConnectionsRefused")),
     );
+
     for alert in ["RedisClusterClientsNearLimit", "RedisClusterCertExpiring"] {
         let matching = rules.iter().filter(|rule| rule["target_matchers"].to_string().contains(alert));
         let equal = Vec::from_iter(matching.map(|rule| rule["equal"].to_string()));
@@ -216,6 +239,7 @@ fn page_inhibits_the_alerts_about_limit_and_certificate_only_in_its_shard() {
 fn rejected_exporters_and_health_probes_do_not_page() {
     // Two other exporters, and a health probe every second.
     let checked = at_limit("m1").poll(20, 0, 2 + INTERVAL);
+
     assert_eq!(checked.firing(), ["node_unreachable", "clients_near_limit"]);
     assert!(checked.is_clear(CHECK));
     assert_eq!(checked.shown_steps("node_unreachable"), ["See clients_near_limit"]);
@@ -226,6 +250,7 @@ fn rejected_exporters_and_health_probes_do_not_page() {
 fn single_peak_of_rejections_does_not_page() {
     let mut probed = at_limit("m1");
     probed.poll(1, 0, 100_000);
+
     for _ in 0..12 {
         assert_ne!(probed.poll(1, 0, 0).is_due(CHECK), Some(true));
     }
@@ -241,7 +266,9 @@ fn full_primary_is_recognised_where_tls_hides_the_error() {
     let mut probed = at_limit("m1");
     probed.failure =
         Some((QueryError::Tls("closed by the server within the handshake".to_owned()), ErrorCause::Other));
+
     let checked = probed.poll(3, 0, 100);
+
     assert_eq!(checked.finding(CHECK).situation, "limit_reached");
     assert_eq!(checked.finding("node_unreachable").situation, "connections_rejected");
 }
@@ -250,7 +277,9 @@ fn full_primary_is_recognised_where_tls_hides_the_error() {
 fn protected_mode_pages_only_if_it_rejects_others() {
     let mut probed = Probed::new(&["m1"]);
     probed.failure = Some(protected());
+
     assert_eq!(probed.poll(5, 0, 0).firing(), ["node_unreachable"], "probes are no rejected clients");
+
     let checked = probed.poll(3, 0, 100);
     assert_eq!(checked.finding(CHECK).situation, "protected_mode");
     assert_eq!(checked.firing(), [CHECK, "node_unreachable", "clients_near_limit"]);
@@ -260,7 +289,9 @@ fn protected_mode_pages_only_if_it_rejects_others() {
 #[test]
 fn primary_without_descriptors_pages_once_with_and_without_the_old_connection() {
     let mut probed = without_descriptors();
+
     let checked = probed.poll(2, 0, 0);
+
     assert_eq!(checked.firing(), [CHECK, "node_unreachable"]);
     assert_eq!(commands(&checked, CHECK)[1], "prlimit --pid 26963 --nofile=20000");
 
@@ -276,13 +307,12 @@ fn primary_without_descriptors_pages_once_with_and_without_the_old_connection() 
 #[test]
 fn silent_primary_without_descriptors_is_uncovered_if_the_check_is_off() {
     let mut probed = without_descriptors();
-    probed
-        .analyzer
-        .setup
-        .overrides
-        .insert(CHECK.to_owned(), CheckSettings { enabled: Some(false), severity: None, hold: None });
+    let disabled = CheckSettings { enabled: Some(false), severity: None, hold: None };
+    probed.analyzer.setup.overrides.insert(CHECK.to_owned(), disabled);
     probed.poll(2, 0, 0);
+
     probed.change(|cluster| cluster.silent("m1", unanswered().0));
+
     assert_eq!(probed.poll(3, 0, 0).firing(), ["slots_uncovered", "node_unreachable"]);
 }
 
@@ -290,6 +320,7 @@ fn silent_primary_without_descriptors_is_uncovered_if_the_check_is_off() {
 fn server_that_never_reports_resident_memory_has_descriptors() {
     let mut probed = without_descriptors();
     probed.change(|cluster| cluster.info("m1", "run_id", &"1".repeat(40)));
+
     assert_eq!(probed.poll(5, 0, 0).firing_of(&[CHECK, "node_unreachable"]), ["node_unreachable"]);
 }
 
@@ -299,6 +330,7 @@ fn cut_off(before: &[u64], after: u64) -> CheckedPoll {
     for accepted in before {
         probed.poll(1, *accepted, 0);
     }
+
     probed.failure = Some(dropped());
     probed.poll(4, after, 0)
 }
@@ -306,6 +338,7 @@ fn cut_off(before: &[u64], after: u64) -> CheckedPoll {
 #[test]
 fn primary_at_which_no_connection_arrives_any_more_pages() {
     let checked = cut_off(&[50; 8], 0);
+
     assert_eq!(checked.firing(), [CHECK, "node_unreachable"]);
     assert_eq!(evidence(checked.finding(CHECK), "usual"), "10.0/s");
     checked.assert_steps(
@@ -318,9 +351,12 @@ fn primary_at_which_no_connection_arrives_any_more_pages() {
 fn exporter_that_is_cut_off_alone_does_not_page() {
     let others_connect = cut_off(&[50; 8], 50);
     assert!(others_connect.is_clear(CHECK));
-    let [pooled, health_probes, one_peak] =
-        [[0; 8], [INTERVAL; 8], [1, 1, 1, 1, 1, 1, 5000, 1]].map(|before| cut_off(&before, 0));
+
+    let pooled = cut_off(&[0; 8], 0);
+    let health_probes = cut_off(&[INTERVAL; 8], 0);
+    let one_peak = cut_off(&[1, 1, 1, 1, 1, 1, 5000, 1], 0);
     assert!(pooled.unknown(CHECK).starts_with("a new connection to 10.0.0.1:6379 has failed"));
+
     for checked in [others_connect, pooled, health_probes, one_peak] {
         assert_eq!(checked.firing(), ["node_unreachable"]);
         assert_eq!(checked.finding("node_unreachable").situation, "no_new_connection");
@@ -334,19 +370,22 @@ fn clients_that_stopped_connecting_before_the_last_probe_confirm_nothing() {
     probed.poll(5, 0, 0);
     probed.own += 1;
     probed.poll(1, 1, 0);
+
     probed.failure = Some(dropped());
     assert_eq!(probed.poll(4, 0, 0).firing(), ["node_unreachable"]);
 }
 
 #[test]
 fn refused_logins_do_not_page_and_share_a_finding_on_most_nodes() {
-    for (names, situation) in
-        [(&["m1"][..], "login_rejected"), (&["m1", "m2", "m3", "r1"], "credentials_outdated")]
-    {
+    let cases = [(&["m1"][..], "login_rejected"), (&["m1", "m2", "m3", "r1"], "credentials_outdated")];
+
+    for (names, situation) in cases {
         let mut probed = Probed::new(names);
         probed.poll(8, 50, 0);
         probed.failure = Some(wrong_password());
+
         let checked = probed.poll(5, 0, 0);
+
         assert_eq!(checked.firing(), ["node_unreachable"]);
         assert_eq!(checked.finding("node_unreachable").situation, situation);
         assert!(checked.is_clear(CHECK));
@@ -356,23 +395,24 @@ fn refused_logins_do_not_page_and_share_a_finding_on_most_nodes() {
 #[test]
 fn expired_certificate_pages_with_and_without_the_old_connection() {
     let mut probed = Probed::new(&["m1"]);
-    (probed.failure, probed.certificate_end) = (Some(expired()), Some(WallTime(START.0)));
+    probed.failure = Some(expired());
+    probed.certificate_end = Some(WallTime(START.0));
+
     let checked = probed.poll(2, 0, 0);
     assert_eq!(checked.firing(), [CHECK, "node_unreachable", "full_within_hours", "cert_expiring"]);
     assert_eq!(checked.shown_steps("full_within_hours"), ["See connections_refused"]);
-    let fresh = analyze(
-        &Cluster::healthy(3, 1)
-            .silent("m1", QueryError::Tls("invalid peer certificate: certificate expired".to_owned())),
-    );
-    assert_eq!(
-        [&checked, &fresh].map(|checked| checked.finding(CHECK).situation),
-        ["certificate_expired"; 2]
-    );
+
+    let error = QueryError::Tls("invalid peer certificate: certificate expired".to_owned());
+    let fresh = analyze(&Cluster::healthy(3, 1).silent("m1", error));
+    assert_eq!(checked.finding(CHECK).situation, "certificate_expired");
+    assert_eq!(fresh.finding(CHECK).situation, "certificate_expired");
 }
 
 #[test]
 fn certificate_that_has_expired_only_by_the_clock_of_the_exporter_does_not_page() {
     let mut probed = Probed::new(&["m1"]);
-    (probed.failure, probed.certificate_end) = (Some(expired()), Some(WallTime(START.0 * 2)));
+    probed.failure = Some(expired());
+    probed.certificate_end = Some(WallTime(START.0 * 2));
+
     assert_eq!(probed.poll(3, 0, 0).firing(), ["node_unreachable"]);
 }

@@ -163,7 +163,8 @@ fn many_keys_that_expire_soon_do_not_hide_the_flush_of_others() {
 
 #[test]
 fn new_keys_do_not_hide_a_loss_on_a_server_that_counts_no_loaded_keys() {
-    // Redis 6.2 reports neither number. With save points, its few keys may be those of a file whose other keys had expired.
+    // Redis 6.2 counts neither the loaded keys nor the expired ones. With save points, its few keys may come from a file
+    // whose other keys had expired.
     for (save_points, reports) in [("", &[PAGE][..]), ("3600 1", &[])] {
         let before = sessions("noeviction").info("m1", "aof_enabled", "0").setting("m1", "save", save_points);
         let after = with_keys(restarted(before.clone(), "m1", 5), &["r1"], 5)

@@ -10,7 +10,7 @@ use crate::common::simulated_cluster::Cluster;
 
 const CODE: &str = "orphaned_keys";
 
-/// The slot 6000 belongs to `m2`, which has run so many `RESTORE` commands. `r1` has 1000 keys more than its primary.
+/// The slot 6000 belongs to `m2`, which has restored `keys` keys with `RESTORE`. `r1` has 1000 keys more than its primary.
 fn restored(keys: u64) -> Cluster {
     let calls = format!("calls={keys},usec=9,rejected_calls=0,failed_calls=0");
     let cluster = healthy().info("m1", "redis_version", "7.0.15").info("m2", "cmdstat_restore", &calls);
@@ -25,6 +25,7 @@ fn count(polls: &mut PollSequence, cluster: &Cluster, kept: u64, served: u64) ->
             "m2" => vec![(6000, served)],
             _ => return,
         };
+
         let total_keys = keys_by_slot.iter().map(|(_, keys)| keys).sum();
         snapshot.full_key_count = Ok(KeyCount { total_keys, slots: SlotSet::all(), keys_by_slot });
     })
@@ -32,13 +33,17 @@ fn count(polls: &mut PollSequence, cluster: &Cluster, kept: u64, served: u64) ->
 
 #[test]
 fn lost_keys_on_a_replica_are_reported_until_it_no_longer_has_them() {
-    let (mut polls, cluster) = (PollSequence::default(), restored(800));
+    let mut polls = PollSequence::default();
+    let cluster = restored(800);
     assert!(polls.poll(&cluster).0.history.nodes_to_count.contains(&cluster.id("r1")));
+
     count(&mut polls, &cluster, 1000, 800);
     let checked = count(&mut polls, &cluster, 1000, 800);
+
     let finding = checked.finding(CODE);
     assert_eq!(finding.situation, "replica_keeps_lost_keys");
-    assert_eq!((evidence(finding, "keys"), evidence(finding, "found_in")), ("1000".into(), "6000".into()));
+    assert_eq!(evidence(finding, "keys"), "1000");
+    assert_eq!(evidence(finding, "found_in"), "6000");
     let move_orphans = "redis-cluster-exporter repair move-orphans 10.0.0.4:6379";
     assert_eq!(
         checked.shown_commands(CODE),
@@ -48,6 +53,7 @@ fn lost_keys_on_a_replica_are_reported_until_it_no_longer_has_them() {
             move_orphans
         ]
     );
+
     let promoted = cluster.promote("r1");
     assert_eq!(polls.poll(&promoted).shown_commands(CODE)[1..], [move_orphans]);
     assert!(count(&mut polls, &with_keys(promoted, &["r1"], 200), 0, 1000).is_clear(CODE));
@@ -57,24 +63,34 @@ fn lost_keys_on_a_replica_are_reported_until_it_no_longer_has_them() {
 fn lost_keys_on_a_replica_are_reported_until_they_are_served() {
     let mut polls = PollSequence::default();
     count(&mut polls, &restored(800), 1000, 800).finding(CODE);
+
     // Clients have created other keys in the slot.
     count(&mut polls, &restored(800), 1000, 1050).finding(CODE);
+
     // They have also written some of the lost keys again, which a restore leaves out.
     assert!(count(&mut polls, &restored(990), 1000, 1240).is_clear(CODE));
     assert!(count(&mut polls, &restored(990), 1000, 300).is_clear(CODE), "clients delete keys");
+
     assert!(count(&mut PollSequence::default(), &restored(1000), 1000, 1000).is_clear(CODE));
 }
 
 #[test]
 fn replica_that_lags_behind_deletions_is_not_counted() {
     let cluster = restored(0).offset("m1", 1_030_000);
-    assert!(!PollSequence::default().poll(&cluster).0.history.nodes_to_count.contains(&cluster.id("r1")));
+
+    let checked = PollSequence::default().poll(&cluster);
+
+    assert!(!checked.0.history.nodes_to_count.contains(&cluster.id("r1")));
 }
 
 #[test]
 fn surplus_keys_of_a_replica_are_no_lost_keys_if_its_primary_replicates_their_deletion() {
     for (field, version) in [("redis_version", "7.2.6"), ("valkey_version", "9.1.2")] {
-        let (mut polls, cluster) = (PollSequence::default(), restored(0).info("m1", field, version));
-        assert!(!polls.poll(&cluster).0.history.nodes_to_count.contains(&cluster.id("r1")), "{version}");
+        let mut polls = PollSequence::default();
+        let cluster = restored(0).info("m1", field, version);
+
+        let checked = polls.poll(&cluster);
+
+        assert!(!checked.0.history.nodes_to_count.contains(&cluster.id("r1")), "{version}");
     }
 }

@@ -32,13 +32,15 @@ fn expire(cluster: Cluster, poll: u64) -> Cluster {
     count_calls(cluster, "blpop", 5 * poll).offset("m1", START + 5000 * poll)
 }
 
-/// The first replica has received so many bytes, and has taken over. The old primary is its replica.
+/// The first replica has taken over after it got `received` bytes. The old primary is its replica.
 fn demote(cluster: Cluster, received: u64) -> Cluster {
     let cluster = cluster.promote("r1").info("r1", "master_replid2", OLD_HISTORY);
-    let cluster = cluster.info("r1", "second_repl_offset", &(START + received + 1).to_string());
-    ["m1", "r1"]
-        .iter()
-        .fold(cluster, |it, name| it.info(name, "master_replid", NEW_HISTORY).offset(name, 2 * START))
+    let mut cluster = cluster.info("r1", "second_repl_offset", &(START + received + 1).to_string());
+
+    for name in ["m1", "r1"] {
+        cluster = cluster.info(name, "master_replid", NEW_HISTORY).offset(name, 2 * START);
+    }
+    cluster
 }
 
 /// Polls ten times while the first primary works and its replica is out of sight. Returns the last state, with the replica.
@@ -46,9 +48,11 @@ fn work_alone(timeline: &mut Timeline, cluster: &Cluster, work: Work) -> Cluster
     let cluster =
         cluster.clone().info("m1", "master_replid", OLD_HISTORY).info("r1", "master_replid", OLD_HISTORY);
     timeline.poll(&work(cluster.clone(), 0), 4);
+
     for poll in 1..=10 {
         timeline.poll(&work(cluster.clone().hang("r1"), poll), 1);
     }
+
     work(cluster, 10)
 }
 
@@ -61,6 +65,7 @@ fn play(cluster: &Cluster, work: Work, end: impl FnOnce(Cluster) -> Cluster) -> 
 #[test]
 fn writes_that_the_successor_never_received_are_reported_and_recorded() {
     let checked = play(&healthy(), write, |last| demote(last, 10_000));
+
     let finding = checked.finding(CODE);
     assert_eq!(finding.situation, "writes_were_discarded");
     assert!(
@@ -69,6 +74,7 @@ fn writes_that_the_successor_never_received_are_reported_and_recorded() {
         finding.summary
     );
     assert_eq!(evidence(finding, "bytes_lost"), "40.0 kB");
+
     let record = find_only_incident(&checked);
     assert!(
         record["summary"].as_str().unwrap().ends_with("At least 800 confirmed writes were lost."),
@@ -80,6 +86,7 @@ fn writes_that_the_successor_never_received_are_reported_and_recorded() {
 fn failover_loses_no_writes_without_proof() {
     let cache = info_on_all(healthy(), &[("maxmemory_policy", "allkeys-lru"), ("used_memory", "990000000")]);
     let saved = |last| count_calls(demote(last, 10_000), "dump", 500);
+
     for (what, checked) in [
         ("the replica has all writes", play(&healthy(), write, |last| demote(last, 50_000))),
         ("it lacks those of the last moment", play(&healthy(), write, |last| demote(last, 49_000))),
@@ -100,9 +107,11 @@ fn writes_are_lost_when_a_crashed_primary_returns_and_reported_for_a_while() {
     let mut timeline = Timeline::new();
     let last = work_alone(&mut timeline, &healthy(), write);
     assert!(timeline.poll(&demote(failed(last, "m1"), 0), 3).is_clear(CODE), "its files may have them");
+
     let back = demote(healthy(), 0).info("m1", "run_id", "restarted");
     let back = count_calls(back, "info", 1);
     assert_eq!(evidence(timeline.poll(&back, 1).finding(CODE), "writes_lost"), "1000");
+
     timeline.seconds += 900;
     assert!(timeline.poll(&back, 1).is_clear(CODE));
 }
@@ -112,8 +121,10 @@ fn writes_to_a_promoted_replica_are_lost_if_the_old_primary_keeps_the_slots() {
     // Here `m1` is the node that was promoted, and `r1` its former primary.
     let promoted =
         healthy().info("m1", "master_replid2", NEW_HISTORY).info("m1", "second_repl_offset", "1000001");
+
     let checked =
         play(&promoted, write, |last| demote(last, 0).info("r1", "master_replid2", &"0".repeat(40)));
+
     assert_eq!(evidence(checked.finding(CODE), "writes_lost"), "1000");
 }
 

@@ -14,11 +14,15 @@ const SECOND_SHARD: &str = "2222222222222222222222222222222222222222";
 const PROMOTED: &str = "3333333333333333333333333333333333333333";
 
 fn filled() -> Cluster {
-    let cluster = on_all(healthy(), |it, name| {
+    let mut cluster = on_all(healthy(), |it, name| {
         with_keys(it, &[name], 3000).info(name, "rdb_last_load_keys_loaded", "3000")
     });
+
     let ids = [("m1", FIRST_SHARD), ("r1", FIRST_SHARD), ("m2", SECOND_SHARD), ("r2", SECOND_SHARD)];
-    ids.iter().fold(cluster, |it, (name, id)| it.info(name, "master_replid", id))
+    for (name, id) in ids {
+        cluster = cluster.info(name, "master_replid", id);
+    }
+    cluster
 }
 
 fn follow(cluster: Cluster, name: &str, primary: &str) -> Cluster {
@@ -29,14 +33,11 @@ fn follow(cluster: Cluster, name: &str, primary: &str) -> Cluster {
 
 /// The two replicas have changed their shards, and only `r1` has synced.
 fn moved() -> Cluster {
-    follow(follow(filled(), "r2", "m1"), "r1", "m2").link("r1", Link::Up).info(
-        "r1",
-        "master_replid",
-        SECOND_SHARD,
-    )
+    let swapped = follow(follow(filled(), "r2", "m1"), "r1", "m2");
+    swapped.link("r1", Link::Up).info("r1", "master_replid", SECOND_SHARD)
 }
 
-/// The newcomer was elected when it had this history.
+/// `r2`, the newcomer in the first shard, was elected while its replication ID was `history`.
 fn elected(history: &str) -> Cluster {
     let cluster = failed(moved(), "m1").promote("r2").info("r2", "master_replid", PROMOTED);
     cluster.info("r2", "master_replid2", history).info("r2", "second_repl_offset", "1000001")
@@ -51,14 +52,20 @@ fn watch_move() -> Timeline {
 
 #[test]
 fn election_before_the_first_sync_loses_the_keys_until_half_are_back() {
-    let (mut timeline, elected) = (watch_move(), elected(SECOND_SHARD));
+    let mut timeline = watch_move();
     timeline.restart(10);
-    // Only the state file shows whose history that was.
-    let elected =
-        ["m2", "r1"].iter().fold(elected, |it, name| it.info(name, "master_replid", &"4".repeat(40)));
+
+    // Only the state file shows that the history of the elected node was that of the second shard.
+    let mut elected = elected(SECOND_SHARD);
+    for name in ["m2", "r1"] {
+        elected = elected.info(name, "master_replid", &"4".repeat(40));
+    }
+
     let checked = timeline.poll(&elected, 3);
+
     assert_eq!(evidence(checked.finding("data_lost"), "keys_now"), "0");
     assert!(checked.finding("node_failed").summary.contains("lacks most of its keys"));
+
     assert!(!timeline.poll(&with_keys(elected.clone(), &["r2"], 4499), 1).is_clear("data_lost"));
     assert!(timeline.poll(&with_keys(elected, &["r2"], 4500), 1).is_clear("data_lost"));
 }
@@ -71,10 +78,12 @@ fn keys_of_the_former_shard_are_not_moved_back_to_it() {
                 Ok(KeyCount { total_keys: 3000, slots: SlotSet::all(), keys_by_slot: vec![(6000, 3000)] });
         }
     };
+
     let mut polls = PollSequence::default();
     polls.poll(&moved());
     polls.poll_with(&elected(SECOND_SHARD), count);
     let checked = polls.poll_with(&elected(SECOND_SHARD), count);
+
     assert_eq!(checked.finding("orphaned_keys").situation, "keys_of_a_former_shard");
     checked.assert_steps("orphaned_keys", &["Save", "Copy", "Decide whether"]);
     assert!(!commands(&checked, "orphaned_keys").concat().contains("move-orphans"));
@@ -90,8 +99,11 @@ fn former_primary_that_returns_is_rescued_and_not_promoted() {
     let mut timeline = watch_move();
     timeline.poll(&elected(SECOND_SHARD), 2);
     let back = follow(elected(SECOND_SHARD).started("m1"), "m1", "r2").link("m1", Link::NeverUp);
+
     let lines = commands(&timeline.poll(&back, 1), "data_lost").join("\n");
-    assert!(lines.contains("repair rejoin 10.0.0.1:6379") && !lines.contains("repair promote"), "{lines}");
+
+    assert!(lines.contains("repair rejoin 10.0.0.1:6379"), "{lines}");
+    assert!(!lines.contains("repair promote"), "{lines}");
 }
 
 #[test]
@@ -99,6 +111,7 @@ fn newcomer_is_no_copy_of_a_failed_primary() {
     let cluster = failed(moved(), "m1");
     for checked in [analyze(&cluster), watch_move().poll(&cluster, 2)] {
         assert_eq!(checked.finding("slots_uncovered").situation, "owner_has_the_keys");
+
         let decide = |min_keys| {
             promote::decide(&checked.0.view, cluster.id("r2"), &Request { min_keys, ..Request::PLAIN })
         };
@@ -111,7 +124,9 @@ fn newcomer_is_no_copy_of_a_failed_primary() {
 fn replica_of_the_shard_is_promoted_although_a_newcomer_has_more_keys() {
     let cluster =
         with_keys(follow(filled(), "r2", "m1"), &["r1"], 2000).link("r1", Link::Down { seconds: 9 });
+
     let lines = commands(&analyze(&failed(cluster, "m1")), "slots_uncovered");
+
     let first = lines.iter().find(|line| line.contains("repair promote")).unwrap();
     assert!(first.contains("promote 10.0.0.4:6379"), "{lines:#?}");
 }
@@ -119,6 +134,7 @@ fn replica_of_the_shard_is_promoted_although_a_newcomer_has_more_keys() {
 #[test]
 fn newcomer_is_not_ready_and_does_not_show_that_a_smaller_primary_has_lost_keys() {
     let checked = analyze(&with_keys(moved(), &["m1"], 200).info("m1", "uptime_in_seconds", "4"));
+
     assert!(checked.finding("failover_not_ready").summary.contains("came from another shard"));
     assert!(checked.findings("data_lost").is_empty());
     assert_eq!(checked.finding("replica_link_down").situation, "no_connection");
@@ -128,6 +144,8 @@ fn newcomer_is_not_ready_and_does_not_show_that_a_smaller_primary_has_lost_keys(
 #[test]
 fn replica_that_returns_to_its_shard_has_the_keys_again() {
     let back = failed(failed(follow(moved(), "r2", "m2"), "m2"), "r1");
+
     let checked = watch_move().poll(&back, 1);
+
     assert_eq!(evidence(checked.finding("slots_uncovered"), "replicas_with_keys"), "10.0.0.5:6379");
 }

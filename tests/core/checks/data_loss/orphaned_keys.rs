@@ -21,19 +21,25 @@ fn keys_in_foreign_slots_are_reported_after_a_second_count() {
             }
         }
     };
+
     let cluster = healthy();
     let alone = PollSequence::default().poll_with(&cluster, counted(140));
+
     assert_eq!(alone.firing_of(&SETUP_CHECKS), ["orphaned_keys"]);
     let finding = alone.finding("orphaned_keys");
-    assert_eq!((evidence(finding, "keys"), evidence(finding, "found_in")), ("40".into(), "6000".into()));
+    assert_eq!(evidence(finding, "keys"), "40");
+    assert_eq!(evidence(finding, "found_in"), "6000");
     assert_eq!(finding.situation, "another_node_owns_the_slots");
+
     let move_orphans = ["redis-cluster-exporter repair move-orphans 10.0.0.1:6379"];
     alone.assert_steps("orphaned_keys", &["Save the keys of `10.0.0.1:6379` to a file", "Decide whether"]);
     assert_eq!(alone.shown_commands("orphaned_keys")[1..], move_orphans);
+
     let loaded = cluster.clone().info("m1", "rdb_last_load_keys_loaded", "140");
     PollSequence::default()
         .poll_with(&loaded, counted(140))
         .assert_steps("orphaned_keys", &["Save the keys", "Decide whether"]);
+
     assert_eq!(poll_once(&cluster).unknown("orphaned_keys"), "no node's keys have been counted yet");
 
     let mut watch = PollSequence::default();
@@ -41,23 +47,27 @@ fn keys_in_foreign_slots_are_reported_after_a_second_count() {
     assert!(watch.poll_with(&cluster, counted(140)).unknown("orphaned_keys").contains("confirm"));
     assert_eq!(watch.poll_with(&cluster, counted(139)).firing_of(&SETUP_CHECKS), ["orphaned_keys"]);
     assert!(watch.poll_with(&cluster, counted(100)).is_clear("orphaned_keys"));
+
     let databases = cluster.clone().info("m2", "db1", "keys=7,expires=0");
     let uncounted = watch.poll_with(&databases, counted(100));
     assert!(uncounted.unknown("orphaned_keys").contains("outside the first database"));
+
     // If slots changed during the count, total and counts per slot do not match.
     let counted_up_to = |last: u16| {
         move |name: &str, snapshot: &mut NodeSnapshot| {
-            let of: SlotSet = [(0, last)].into_iter().collect();
+            let slots: SlotSet = [(0, last)].into_iter().collect();
             if name == "m1" {
                 snapshot.full_key_count =
-                    Ok(KeyCount { total_keys: 140, slots: of, keys_by_slot: vec![(0, 100)] });
+                    Ok(KeyCount { total_keys: 140, slots, keys_by_slot: vec![(0, 100)] });
             }
         }
     };
+
     for moved in [5459, 5461] {
         let checked = PollSequence::default().poll_with(&cluster, counted_up_to(moved));
         assert_eq!(checked.unknown("orphaned_keys"), "no node's keys have been counted yet");
     }
+
     let hidden = PollSequence::default().poll_with(&cluster, counted_up_to(5460));
     assert_eq!(hidden.firing_of(&SETUP_CHECKS), ["orphaned_keys"]);
     assert_eq!(hidden.shown_commands("orphaned_keys")[1..], move_orphans);
@@ -65,18 +75,22 @@ fn keys_in_foreign_slots_are_reported_after_a_second_count() {
     // Keys in a slot without an owner are reported after one count, and `slots_uncovered` shows which node has them.
     let lost = healthy().unassign(400..=400).key_count("m1", 400, 40);
     let checked = poll_once(&lost);
+
     assert_eq!(checked.firing_of(&SETUP_CHECKS), ["orphaned_keys"]);
     let finding = checked.finding("orphaned_keys");
-    assert_eq!((evidence(finding, "keys"), evidence(finding, "found_in")), ("40".into(), "400".into()));
+    assert_eq!(evidence(finding, "keys"), "40");
+    assert_eq!(evidence(finding, "found_in"), "400");
     let uncovered = checked.finding("slots_uncovered");
     assert_eq!(evidence(uncovered, "keys_held_by"), format!("{}: 40", lost.address("m1")));
     assert_eq!(
         commands(&checked, "orphaned_keys"),
         ["redis-cluster-exporter repair assign 400 --to 10.0.0.1:6379 --yes"]
     );
+
     let kept = healthy().key_count("m1", 400, 40);
     assert_eq!(poll_once(&kept).firing_of(&SETUP_CHECKS), [""; 0]);
-    // Not while the slot is being imported.
+
+    // Keys are not orphaned while their slot is being imported.
     let importing = cluster.open_slot(6000, "m2", "m1");
     assert!(PollSequence::default().poll_with(&importing, counted(140)).is_clear("orphaned_keys"));
 }
@@ -89,12 +103,13 @@ fn slots_without_owner_are_given_to_one_node_only() {
         commands(&contested, "orphaned_keys"),
         ["redis-cluster-exporter repair assign 400 --to 10.0.0.2:6379 --yes"]
     );
+
     // Another owner may come back, and one of the two would delete its keys.
     let claimed = lost.noaddr("m3").told("r3", "m3", |row| row.slots.insert(400));
     assert!(poll_once(&claimed).findings("orphaned_keys").is_empty());
 }
 
-/// Polls with a count of one node, which has so many keys in a slot of the second primary.
+/// Polls with a count of the keys of `node`, which has `orphans` keys in a slot of the second primary.
 fn count(polls: &mut PollSequence, cluster: &Cluster, node: &'static str, orphans: u64) -> CheckedPoll {
     polls.poll_with(cluster, move |name: &str, snapshot: &mut NodeSnapshot| {
         if name == node {

@@ -39,11 +39,8 @@ fn crash(offset: u64) -> Cluster {
 }
 
 fn reshard(cluster: Cluster) -> Cluster {
-    cluster.assign("m2", 0..=299).info(
-        "r1",
-        "cmdstat_migrate",
-        "calls=9,usec=9,rejected_calls=0,failed_calls=0",
-    )
+    let migrations = "calls=9,usec=9,rejected_calls=0,failed_calls=0";
+    cluster.assign("m2", 0..=299).info("r1", "cmdstat_migrate", migrations)
 }
 
 #[test]

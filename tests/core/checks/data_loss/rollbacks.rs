@@ -18,7 +18,7 @@ fn at_offset(cluster: Cluster, name: &str, history: &str, offset: u64) -> Cluste
     cluster.info(name, "master_replid", history).offset(name, offset).info(name, "aof_enabled", "0")
 }
 
-/// Polls eight times. After its save, the primary has so many changes in each poll.
+/// Polls eight times. The primary saves after the fourth poll, and then has `changes` changes in each poll.
 fn work(cluster: &Cluster, changes: u64) -> Timeline {
     let mut timeline = Timeline::new();
     for poll in 1..=8 {
@@ -26,9 +26,11 @@ fn work(cluster: &Cluster, changes: u64) -> Timeline {
         if poll > 4 {
             now = now.info("m1", CHANGES, &(changes * (poll - 4)).to_string()).info("m1", "rdb_saves", "77");
         }
+
         for name in ["m1", "r1"] {
             now = at_offset(now, name, OLD_HISTORY, 5000 * poll);
         }
+
         timeline.poll(&now, 1);
     }
     timeline
@@ -37,9 +39,13 @@ fn work(cluster: &Cluster, changes: u64) -> Timeline {
 /// The primary has loaded a file with this offset, and its replica has copied it.
 fn load(cluster: &Cluster, offset: u64) -> Cluster {
     let cluster = restarted(cluster.clone(), "m1", 16_000).info("m1", "master_replid2", OLD_HISTORY);
-    let cluster = cluster.info("m1", "second_repl_offset", &(offset + 1).to_string());
+    let mut cluster = cluster.info("m1", "second_repl_offset", &(offset + 1).to_string());
+
     // New writes have taken the offset beyond the old one.
-    ["m1", "r1"].iter().fold(cluster, |it, name| at_offset(it, name, NEW_HISTORY, 2 * LAST))
+    for name in ["m1", "r1"] {
+        cluster = at_offset(cluster, name, NEW_HISTORY, 2 * LAST);
+    }
+    cluster
 }
 
 fn play(cluster: &Cluster, changes: u64, offset: u64) -> CheckedPoll {
@@ -79,6 +85,7 @@ fn restart_that_loses_no_lasting_write_is_quiet() {
     let cache = info_on_all(healthy(), &[("maxmemory_policy", "allkeys-lru"), ("used_memory", "990000000")]);
     let expiring = healthy().info("m1", "db0", "keys=16727,expires=16720,avg_ttl=30000");
     let with_aof = load(&healthy(), SAVED).info("m1", "aof_enabled", "1");
+
     for (what, checked) in [
         ("a clean stop", play(&healthy(), 100, LAST + 500)),
         ("only pings and expiries have followed the save", play(&healthy(), 0, SAVED)),

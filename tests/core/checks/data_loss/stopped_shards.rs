@@ -43,7 +43,9 @@ fn with_rdb_files() -> Cluster {
 fn play(mut cluster: Cluster, events: &[Event]) -> CheckedPoll {
     let mut timeline = Timeline::new();
     let mut checked = timeline.poll(&cluster, 2);
-    let (mut unlinked_at, mut frozen_at) = (None, None);
+    let mut unlinked_at = None;
+    let mut frozen_at = None;
+
     for event in events {
         cluster = match *event {
             Save(name) => save(cluster, name, checked.0.view.polled_at.0 / 1_000_000),
@@ -66,7 +68,9 @@ fn play(mut cluster: Cluster, events: &[Event]) -> CheckedPoll {
                 cluster
             }
         };
-        for _ in 0..if matches!(event, Wait) { 14 } else { 4 } {
+
+        let polls = if matches!(event, Wait) { 14 } else { 4 };
+        for _ in 0..polls {
             if let Some(at) = unlinked_at {
                 let seconds = checked.0.view.polled_at.duration_since(at).as_secs() + 4;
                 cluster = cluster.link("r1", Link::Down { seconds });
@@ -75,9 +79,11 @@ fn play(mut cluster: Cluster, events: &[Event]) -> CheckedPoll {
                 let silence = checked.0.view.polled_at.duration_since(at) + Duration::from_secs(4);
                 cluster = on_all(cluster, |it, name| it.told(name, "r1", |row| row.last_pong_ago = silence));
             }
+
             checked = timeline.poll(&cluster, 1);
         }
     }
+
     checked
 }
 
@@ -111,7 +117,9 @@ fn primary_starts_first_after_a_choice_between_two_files() {
     ];
     let unseen = analyze(&failed(failed(with_rdb_files(), "m1"), "r1"));
 
-    for checked in cases.map(|events| play(with_rdb_files(), events)).into_iter().chain([unseen]) {
+    let watched = cases.map(|events| play(with_rdb_files(), events));
+
+    for checked in watched.into_iter().chain([unseen]) {
         assert_eq!(list_actions(&checked), ["Copy m1", "Choose m1", "Start m1", "Start r1", "Decide r1"]);
         assert!(checked.shown_steps(CHECK)[1].contains("`10.0.0.1:6379`, `10.0.0.4:6379` to a safe place"));
     }
@@ -264,6 +272,7 @@ fn older_replica_that_replies_is_the_last_resort_if_the_newer_one_stays_silent()
 fn file_of_a_replica_is_a_decision_after_its_primary_has_loaded_a_file() {
     for (first, last) in [("r1", "m1"), ("m1", "r1")] {
         let checked = play(with_rdb_files(), &[Save(first), Save(last), Kill("r1"), Load]);
+
         checked
             .assert_steps("node_failed", &["Let", "Copy", "Start", "Let `10.0.0.4:6379` rejoin", "Decide"]);
     }

@@ -7,13 +7,20 @@ use crate::common::simulated_cluster::Cluster;
 const CODE: &str = "replicas_missing";
 const REPLICAS: [&str; 3] = ["r1", "r2", "r3"];
 
-fn fail_all(cluster: Cluster, names: &[&str]) -> Cluster {
-    names.iter().fold(cluster, |cluster, name| failed(cluster, name))
+fn fail_all(mut cluster: Cluster, names: &[&str]) -> Cluster {
+    for name in names {
+        cluster = failed(cluster, name);
+    }
+    cluster
 }
 
 /// Removes nodes from all node tables, and stops them.
 fn remove(cluster: Cluster, names: &[&str]) -> Cluster {
-    names.iter().fold(cluster.strangers(names), |cluster, name| cluster.kill(name))
+    let mut cluster = cluster.strangers(names);
+    for name in names {
+        cluster = cluster.kill(name);
+    }
+    cluster
 }
 
 /// Polls a healthy cluster, and then one in which all replicas have failed.

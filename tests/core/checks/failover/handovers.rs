@@ -17,11 +17,8 @@ const CHECK: &str = "failover_happened";
 /// Sets how many handovers a node has requested, and how often it has run CLUSTER FAILOVER.
 fn counted(cluster: Cluster, name: &str, requests: u64, calls: u64) -> Cluster {
     let line = format!("calls={calls},usec=9,rejected_calls=0,failed_calls=0");
-    cluster.cluster_info(name, "cluster_stats_messages_mfstart_sent", &requests.to_string()).info(
-        name,
-        "cmdstat_cluster|failover",
-        &line,
-    )
+    let cluster = cluster.cluster_info(name, "cluster_stats_messages_mfstart_sent", &requests.to_string());
+    cluster.info(name, "cmdstat_cluster|failover", &line)
 }
 
 fn requested() -> Cluster {
@@ -56,16 +53,21 @@ fn assert_confirmed(checked: &CheckedPoll) {
     let finding = checked.finding(CHECK);
     assert!(finding.summary.starts_with("Planned handover "), "{}", finding.summary);
     checked.assert_steps(CHECK, &["The handover itself needs no action."]);
-    assert_eq!((commands(checked, CHECK).len(), is_planned(checked)), (0, Some(true)));
+    assert_eq!(commands(checked, CHECK).len(), 0);
+    assert_eq!(is_planned(checked), Some(true));
     assert_eq!(evidence(finding, "uncovered"), "0 ms");
 }
 
 #[track_caller]
 fn assert_unconfirmed(checked: &CheckedPoll, situation: &str) {
     assert!(checked.firing().contains(&CHECK));
-    assert_eq!((checked.finding(CHECK).situation, is_planned(checked)), (situation, Some(false)));
+    assert_eq!(checked.finding(CHECK).situation, situation);
+    assert_eq!(is_planned(checked), Some(false));
+
     let claims_silence = checked.shown_steps(CHECK).iter().any(|step| step.contains("did not reply"));
-    assert!(situation == "old_primary_did_not_reply" || !claims_silence);
+    if situation != "old_primary_did_not_reply" {
+        assert!(!claims_silence);
+    }
 }
 
 /// A poll in which the counts by command are those of an earlier one.
@@ -75,14 +77,17 @@ fn poll_without_counts(polls: &mut PollSequence, cluster: &Cluster) -> CheckedPo
 
 #[test]
 fn failover_at_a_shutdown_is_a_handover_only_with_that_setting() {
-    for (setting, has_ended, expected) in
-        [("failover", true, true), ("failover", false, false), ("default", true, false)]
-    {
+    // The value of `shutdown-on-sigterm`, whether the process has ended, and whether the alert is planned.
+    let cases = [("failover", true, true), ("failover", false, false), ("default", true, false)];
+
+    for (setting, has_ended, expected) in cases {
         let before = healthy().setting("m1", "shutdown-on-sigterm", setting);
         let after = counted(before.clone(), "r1", 0, 1).promote("r1");
         let after = if has_ended { restarted(after, "m1") } else { after };
+
         let mut timeline = Timeline::new();
         timeline.poll(&before, 2);
+
         assert_eq!(is_planned(&timeline.poll(&after, 4)), Some(expected), "{setting}, {has_ended}");
     }
 }
@@ -91,6 +96,7 @@ fn failover_at_a_shutdown_is_a_handover_only_with_that_setting() {
 fn handover_is_confirmed_within_one_poll_of_its_request() {
     assert_confirmed(&poll_all(&[healthy(), handed_over()]));
     assert_confirmed(&poll_all(&[healthy(), requested(), handed_over()]));
+
     let late = poll_all(&[healthy(), requested(), requested(), handed_over()]);
     assert_unconfirmed(&late, "old_primary_kept_replying");
 }
@@ -99,12 +105,14 @@ fn handover_is_confirmed_within_one_poll_of_its_request() {
 fn force_and_takeover_are_not_confirmed_even_after_a_request() {
     let forced = counted(healthy(), "r1", 0, 1).promote("r1");
     let after_timeout = counted(healthy(), "r1", 1, 2).promote("r1");
+
     for polls in [
         vec![healthy(), forced],
         vec![healthy(), after_timeout.clone()],
         vec![healthy(), requested(), after_timeout],
     ] {
         let checked = poll_all(&polls);
+
         assert_unconfirmed(&checked, "old_primary_kept_replying");
         checked
             .assert_steps(CHECK, &["Read in the log of `10.0.0.4:6379` why it took over", "Check whether"]);
@@ -122,6 +130,7 @@ fn request_of_another_replica_confirms_nothing() {
 fn earlier_requests_and_failed_calls_do_not_count() {
     let retried = counted(healthy(), "r1", 2, 2).promote("r1");
     assert_confirmed(&poll_all(&[healthy(), requested(), requested(), retried]));
+
     // A script has sent the command again, to the node that is the primary by then.
     let line = "calls=2,usec=9,rejected_calls=0,failed_calls=1";
     assert_confirmed(&poll_all(&[healthy(), handed_over().info("r1", "cmdstat_cluster|failover", line)]));
@@ -132,11 +141,13 @@ fn old_primary_must_reply_until_the_roles_change() {
     let missed = poll_all(&[healthy(), requested().hide("m1"), handed_over()]);
     assert_unconfirmed(&missed, "old_primary_did_not_reply");
     missed.assert_steps(CHECK, &["Find out why `10.0.0.1:6379` did not reply."]);
+
     let died = requested().kill("m1").promote("r1");
     // The alert waits for that of the failed node, or for its return.
     assert_eq!(poll_all(&[healthy(), died.clone()]).is_due(CHECK), None);
     assert_unconfirmed(&poll_all(&[healthy(), died, handed_over()]), "old_primary_did_not_reply");
-    // Only its peers do not reach it.
+
+    // The exporter reaches the old primary, and only its peers do not.
     let flagged = healthy().seen_by_all("m1", FailureFlag::Fail);
     assert_unconfirmed(&poll_all(&[healthy(), flagged, handed_over()]), "old_primary_kept_replying");
 }
@@ -146,7 +157,9 @@ fn failure_between_two_polls_is_not_confirmed() {
     let fast = |cluster: Cluster| cluster.setting("m1", "cluster-node-timeout", "2000");
     let failed = handed_over().cluster_info("r1", "cluster_stats_messages_fail_received", "1");
     assert_unconfirmed(&poll_all(&[fast(healthy()), fast(failed.clone())]), "old_primary_kept_replying");
+
     assert_confirmed(&poll_all(&[fast(healthy()), fast(handed_over())]));
+
     // The default timeout is longer than a poll, so the message is about another node.
     assert_confirmed(&poll_all(&[healthy(), failed]));
 }
@@ -155,6 +168,7 @@ fn failure_between_two_polls_is_not_confirmed() {
 fn nodes_may_restart_just_before_and_after_a_handover() {
     assert_confirmed(&poll_all(&[healthy(), handed_over().kill("m1")]));
     assert_confirmed(&poll_all(&[healthy(), restarted(handed_over(), "m1")]));
+
     // The previous process had the same counts.
     assert_confirmed(&poll_all(&[requested(), restarted(handed_over(), "r1")]));
     let down = healthy().kill("r1");
@@ -173,18 +187,23 @@ fn poll_in_the_middle_of_a_handover_does_not_hide_it() {
         row.primary = Some("m1".to_owned());
         row.slots = [(0, 0); 0].into_iter().collect();
     });
+
     // The old primary can also be queried first, so that both claim the slots.
     let both = requested().claims("r1", 0..=5460);
+
     for middle in [halfway, both] {
         let during = poll_all(&[healthy(), middle.clone()]);
         let problems = during.0.check_results.iter().filter(|it| !it.state.findings().is_empty());
         let pages = problems.filter(|it| it.severity == Severity::P1).map(|it| it.check.code);
         assert_eq!(Vec::from_iter(pages), [""; 0]);
         assert!(during.0.alerts.iter().all(|alert| !alert.is_due || alert.is_planned == Some(true)));
+
         let after = poll_all(&[healthy(), middle, handed_over()]);
         assert_confirmed(&after);
-        assert_eq!((after.firing(), after.0.history.service.gaps.len()), (vec![CHECK], 0));
+        assert_eq!(after.firing(), vec![CHECK]);
+        assert_eq!(after.0.history.service.gaps.len(), 0);
     }
+
     assert_confirmed(&poll_all(&[healthy(), handed_over().hide("r1"), handed_over()]));
 }
 
@@ -193,6 +212,7 @@ fn nothing_is_confirmed_without_counts_from_before_and_after() {
     let deny = |cluster: Cluster| cluster.refuse("r1", CommandId::CommandStats, "NOPERM no permissions");
     let only_request = healthy().cluster_info("r1", "cluster_stats_messages_mfstart_sent", "1").promote("r1");
     let reset = |cluster: Cluster| cluster.info("r1", "total_commands_processed", "3");
+
     for polls in [
         vec![deny(healthy()), deny(only_request.clone())],
         // Redis 6.2 does not count subcommands.
@@ -204,6 +224,7 @@ fn nothing_is_confirmed_without_counts_from_before_and_after() {
     ] {
         assert_unconfirmed(&poll_all(&polls), "old_primary_kept_replying");
     }
+
     assert_confirmed(&poll_all(&[requested(), reset(healthy()), reset(handed_over())]));
 }
 
@@ -218,9 +239,13 @@ fn nothing_is_confirmed_after_a_pause_of_the_exporter() {
 fn alert_waits_for_the_counts_and_keeps_its_label_meanwhile() {
     let mut polls = PollSequence::default();
     polls.poll(&healthy());
+
     let waiting = poll_without_counts(&mut polls, &handed_over());
-    assert_eq!((waiting.firing(), is_planned(&waiting)), (vec![CHECK], None));
+    assert_eq!(waiting.firing(), vec![CHECK]);
+    assert_eq!(is_planned(&waiting), None);
+
     assert_confirmed(&polls.poll(&handed_over()));
+
     assert_eq!(is_planned(&poll_without_counts(&mut polls, &handed_back())), Some(true));
     assert_confirmed(&polls.poll(&handed_back()));
 }
@@ -229,9 +254,15 @@ fn alert_waits_for_the_counts_and_keeps_its_label_meanwhile() {
 fn alert_does_not_wait_for_long_or_without_a_request() {
     let mut polls = PollSequence::default();
     polls.poll(&healthy());
-    let states = [(); 4].map(|()| is_planned(&poll_without_counts(&mut polls, &handed_over())));
+
+    let mut states = Vec::new();
+    for _ in 0..4 {
+        states.push(is_planned(&poll_without_counts(&mut polls, &handed_over())));
+    }
     assert_eq!(states, [None, None, None, Some(false)]);
+
     assert_eq!(is_planned(&poll_without_counts(&mut polls, &handed_over().promote("m1"))), Some(false));
+
     let mut polls = PollSequence::default();
     polls.poll(&healthy());
     assert_eq!(is_planned(&poll_without_counts(&mut polls, &healthy().promote("r1"))), Some(false));
@@ -240,6 +271,7 @@ fn alert_does_not_wait_for_long_or_without_a_request() {
 #[test]
 fn failure_after_a_handover_is_sent_at_once_with_its_own_text() {
     let checked = poll_all(&[healthy(), handed_over(), handed_over().kill("r1").promote("m1")]);
+
     assert_unconfirmed(&checked, "old_primary_did_not_reply");
     let text = alert_text(&checked);
     assert!(text.starts_with("Failover at 08:53:30 UTC: 10.0.0.1:6379 took over"), "{text}");
@@ -249,19 +281,20 @@ fn failure_after_a_handover_is_sent_at_once_with_its_own_text() {
 fn handover_does_not_hide_an_earlier_failure() {
     let failed_over = healthy().promote("r1");
     let back = counted(failed_over.clone(), "m1", 1, 1).promote("m1");
+
     let mut polls = PollSequence::default();
     for cluster in [healthy(), healthy().kill("m1"), failed_over] {
         polls.poll(&cluster);
     }
+
     let checked = polls.poll(&back);
     assert_unconfirmed(&checked, "old_primary_did_not_reply");
     assert!(checked.finding(CHECK).summary.contains(" Failover at 08:53:30 UTC: 10.0.0.4:6379 took over"));
+
     // A new label would resolve the ticket while its alert goes on.
     let checked = polls.poll_at(START.plus(POLL * 183), &back, |_, _| ());
-    assert_eq!(
-        (evidence(checked.finding(CHECK), "failovers"), is_planned(&checked)),
-        ("1".into(), Some(false))
-    );
+    assert_eq!(evidence(checked.finding(CHECK), "failovers"), "1");
+    assert_eq!(is_planned(&checked), Some(false));
 }
 
 #[test]
@@ -277,9 +310,11 @@ fn state_file_keeps_what_was_confirmed() {
         let mut polls = PollSequence::default();
         polls.poll(&healthy());
         let saved = polls.poll(&after);
+
         polls.analyzer.restart(saved.0.view.polled_at);
         polls.poll(&after);
         let checked = polls.poll(&after);
+
         assert_eq!(is_planned(&checked), Some(is_handover));
         assert_eq!(checked.finding(CHECK).situation, saved.finding(CHECK).situation);
     }

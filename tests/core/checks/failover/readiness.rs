@@ -14,7 +14,9 @@ use crate::common::simulated_cluster::Cluster;
 #[test]
 fn missing_replicas_are_reported() {
     let killed = healthy().kill("r1").seen_by_all("r1", FailureFlag::Fail);
+
     let checked = poll_once(&killed);
+
     assert_eq!(checked.firing_of(&NODE_CHECKS), ["replicas_missing"]);
     let finding = checked.finding("replicas_missing");
     assert_eq!(
@@ -31,6 +33,7 @@ fn missing_replicas_are_reported() {
         AnalysisSettings { expect: Expect { replicas_per_primary: Some(2), ..Expect::default() }, ..setup() };
     let findings = poll_all_with(&more, &[healthy()], &|_, _| ());
     assert_eq!(findings.check_state("replicas_missing").findings().len(), 3);
+
     let none =
         AnalysisSettings { expect: Expect { replicas_per_primary: Some(1), ..Expect::default() }, ..setup() };
     let findings = poll_all_with(&none, &[Cluster::healthy(3, 0)], &|_, _| ());
@@ -39,8 +42,10 @@ fn missing_replicas_are_reported() {
     assert!(poll_once(&Cluster::healthy(3, 0)).is_clear("replicas_missing"), "no replicas by design");
     assert!(poll_once(&healthy().hide("r1")).is_clear("replicas_missing"), "its peers still see it");
     assert!(poll_once(&healthy().join("m4")).is_clear("replicas_missing"), "it has no slots yet");
+
     let two = Cluster::healthy(3, 2).kill("r1_1").seen_by_all("r1_1", FailureFlag::Fail);
     assert!(poll_once(&two).is_clear("replicas_missing"), "the other replica is connected");
+
     assert!(poll_once(&healthy().kill("m1").kill("m2")).unknown("replicas_missing").contains("only 1 of 3"));
 }
 
@@ -49,8 +54,10 @@ fn old_entry_of_a_replica_does_not_mean_that_replicas_are_wanted() {
     let without = Cluster::healthy(3, 0).join_replica("old", "m1").noaddr("old");
     let without = without.everywhere("old", |row| row.health = FailureFlag::Fail);
     assert!(analyze(&without).is_clear("replicas_missing"));
-    let all_lost = ["r1", "r2", "r3"].iter().fold(healthy(), |cluster, name| cluster.noaddr(name));
+
+    let all_lost = healthy().noaddr("r1").noaddr("r2").noaddr("r3");
     assert_eq!(analyze(&all_lost).findings("replicas_missing").len(), 3, "every primary had a replica");
+
     let one_lost = healthy().noaddr("r1");
     assert_eq!(analyze(&one_lost).findings("replicas_missing").len(), 1, "the others have one");
 }
@@ -69,12 +76,18 @@ fn configured_ratio_decides_whether_a_full_node_evicts_enough() {
         ("maxmemory_policy", "allkeys-lru"),
         ("db0", "keys=1000,expires=100,avg_ttl=9000"),
     ];
-    let full = fields.iter().fold(healthy(), |it, (field, value)| it.info("m1", field, value));
+    let mut full = healthy();
+    for (field, value) in fields {
+        full = full.info("m1", field, value);
+    }
+
     for (ratio, is_risky) in [(0.8, true), (0.95, false)] {
         let mut analyzer = Analyzer::new();
         analyzer.setup.limits.memory_used_ratio = ratio;
+
         let decision =
             set::decide(&analyzer.poll(&full).0.view, "maxmemory-policy", "volatile-lru", &[full.id("m1")]);
+
         assert_eq!(format!("{decision:?}").contains("refuse writes"), is_risky, "{decision:?}");
     }
 }

@@ -70,7 +70,7 @@ impl Shard {
         self
     }
 
-    /// Hands over so many times, with so many polls after each, and returns the last result.
+    /// Hands over `handovers` times, with `polls` polls after each, and returns the last result.
     fn repeat(&mut self, handovers: usize, polls: usize) -> CheckedPoll {
         for _ in 1..handovers {
             self.hand_over().poll(polls);
@@ -161,7 +161,8 @@ fn handovers_that_keep_writes_paused_page_as_handovers() {
 
     assert_eq!(checked.firing(), [PAGE, CHECK]);
     let summary = &checked.finding(PAGE).summary;
-    assert!(summary.starts_with("9 handovers") && summary.ends_with("5461 slots hang now."), "{summary}");
+    assert!(summary.starts_with("9 handovers"), "{summary}");
+    assert!(summary.ends_with("5461 slots hang now."), "{summary}");
     assert_eq!(checked.shown_steps(CHECK), ["See slots_flapping"]);
 }
 

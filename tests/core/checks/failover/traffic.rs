@@ -34,8 +34,10 @@ struct Traffic {
 
 impl Traffic {
     fn after(seconds: u64, rates: &[Rate]) -> Self {
-        let (cluster, analyzer) = (Cluster::healthy(3, 1), Analyzer::new());
+        let cluster = Cluster::healthy(3, 1);
+        let analyzer = Analyzer::new();
         let mut traffic = Self { cluster, analyzer, counters: BTreeMap::new(), has_fired: false };
+
         traffic.run(seconds, rates);
         traffic
     }
@@ -56,7 +58,9 @@ impl Traffic {
     }
 
     fn run(&mut self, seconds: u64, rates: &[Rate]) -> CheckedPoll {
-        (1..seconds / 15).for_each(|_| drop(self.poll(15, rates)));
+        for _ in 1..seconds / 15 {
+            self.poll(15, rates);
+        }
         self.poll(15, rates)
     }
 
@@ -64,15 +68,14 @@ impl Traffic {
         for (name, field, rate) in rates {
             *self.counters.entry((name, field)).or_default() += rate * seconds;
         }
+
         self.cluster = self.cluster.clone().later(Duration::from_secs(seconds));
         let mut cluster = self.cluster.clone();
         for ((name, field), count) in &self.counters {
-            cluster = cluster.info(
-                name,
-                field,
-                &format!("{}{count}", if field.starts_with("errorstat_") { "count=" } else { "" }),
-            );
+            let prefix = if field.starts_with("errorstat_") { "count=" } else { "" };
+            cluster = cluster.info(name, field, &format!("{prefix}{count}"));
         }
+
         let checked = self.analyzer.poll(&cluster);
         self.has_fired |= checked.firing().contains(&CODE);
         checked
@@ -91,18 +94,23 @@ fn returned_after(checked: &CheckedPoll) -> Vec<f64> {
 #[test]
 fn missing_share_is_reported_until_the_traffic_is_back() {
     let mut traffic = Traffic::after(180, &USUAL).promote("r1");
+
     let checked = traffic.run(90, &STUCK);
+
     assert_eq!(
         checked.finding(CODE).summary,
         "10.0.0.4:6379 was promoted at 08:56:21 UTC, and 60 % of the shard's commands are still missing. \
          Clients still send commands to the old primary 10.0.0.1:6379."
     );
     assert_eq!(samples(&Arc::new(checked.0)).value("rediscluster_failover_traffic_ratio", &[]), 0.4);
+
     assert!(!traffic.run(15, &[("r1", COMMANDS, 5000), OTHERS]).is_clear(CODE), "a burst is no return");
+
     traffic.run(45, &STUCK);
     let back = traffic.run(75, &[("r1", COMMANDS, 1001), OTHERS]);
     assert!(back.is_clear(CODE));
     assert_eq!(returned_after(&back), [165.0]);
+
     assert!(traffic.run(120, &[OTHERS]).is_clear(CODE), "the failover does not explain what ends later");
     assert!(traffic.poll(900, &[]).0.history.failover_traffic.is_empty());
 }
@@ -112,10 +120,13 @@ fn names_of_clients_are_evidence_and_in_no_metric() {
     let mut traffic = Traffic::after(180, &USUAL).promote("r1");
     let clients = parse_redirected_clients(b"id=1 addr=10.1.0.1:1 name=checkout idle=0 flags=N cmd=get\n");
     traffic.analyzer.history.add_redirected_clients(traffic.cluster.id("m1"), Ok(clients));
+
     let checked = traffic.run(240, &STUCK);
+
     assert_eq!(evidence(checked.finding(CODE), "redirected_clients"), "checkout (1)");
     let metrics = exposition(&Arc::new(checked.0));
-    assert!(metrics.contains("1 client still sends commands") && !metrics.contains("checkout"));
+    assert!(metrics.contains("1 client still sends commands"));
+    assert!(!metrics.contains("checkout"));
 }
 
 #[test]
@@ -124,9 +135,12 @@ fn share_alone_counts_for_an_hour_if_the_old_primary_is_dead() {
     traffic.cluster = traffic.cluster.kill("m1");
     traffic.run(30, &[]);
     let mut traffic = traffic.promote("r1");
+
     assert_eq!(traffic.run(120, &[]).finding(CODE).situation, "clients_absent");
+
     traffic.run(15, &[("r1", COMMANDS, 5000)]);
     assert!(!traffic.run(45, &[]).is_clear(CODE), "a burst is no return");
+
     assert!(traffic.poll(3600, &[]).is_clear(CODE));
 }
 
@@ -135,18 +149,20 @@ fn missing_traffic_comes_before_the_failed_node() {
     let mut traffic = Traffic::after(180, &USUAL);
     traffic.cluster = traffic.cluster.kill("m1");
     traffic.run(30, &[]);
+
     let checked = traffic.promote("r1").run(120, &[]);
+
     let roots = Causes::new(&checked.0.check_results, &checked.0.view).group();
-    assert_eq!(
-        Vec::from_iter(roots.iter().take(2).map(|it| it.check_result.check.code)),
-        [CODE, "node_failed"]
-    );
+    let first_roots = Vec::from_iter(roots.iter().take(2).map(|it| it.check_result.check.code));
+    assert_eq!(first_roots, [CODE, "node_failed"]);
 }
 
 #[test]
 fn loss_of_one_shard_counts_when_the_crashed_primary_is_back_and_over_a_second_failover() {
     let mut traffic = Traffic::after(180, &USUAL).crash_and_promote("m1", "r1");
+
     assert_eq!(traffic.run(420, &[OTHERS]).finding(CODE).situation, "clients_absent");
+
     let checked = traffic.crash_and_promote("r1", "m1").run(120, &[OTHERS]);
     assert_eq!(evidence(checked.finding(CODE), "commands_before"), "1000.0/s");
 }
@@ -158,6 +174,7 @@ fn harmless_failovers_have_no_finding() {
     burst.run(60, &[("m1", COMMANDS, 50_000), OTHERS]);
     let mut ended = Traffic::after(300, &USUAL);
     ended.run(120, &[OTHERS]);
+
     let cases: [(&str, Traffic, &[Rate]); 7] = [
         ("clients follow", Traffic::after(180, &USUAL), &followed),
         ("a burst came before", burst, &followed),
@@ -171,9 +188,12 @@ fn harmless_failovers_have_no_finding() {
         ("few commands", Traffic::after(180, &[("m1", COMMANDS, 15), OTHERS]), &[OTHERS]),
         ("short history", Traffic::after(60, &USUAL), &STUCK),
     ];
+
     for (what, traffic, rates) in cases {
         let mut traffic = traffic.promote("r1");
-        assert!(traffic.run(150, rates).is_clear(CODE) && !traffic.has_fired, "{what}");
+
+        assert!(traffic.run(150, rates).is_clear(CODE), "{what}");
+        assert!(!traffic.has_fired, "{what}");
     }
 }
 
@@ -193,13 +213,16 @@ fn only_clients_with_recent_commands_for_keys_and_without_readonly_count() {
         "name=damaged idle=",
     ];
     let reply = lines.map(|line| format!("id=1 laddr=[::2]:1 addr=[::1]:5 {line}\n")).concat();
+
     assert_eq!(
         parse_redirected_clients(reply.as_bytes()).to_string(),
         "shop (2), [::1] (1), ioredis at [::1] (1), search (1), \u{fffd}cmd=ping (1)"
     );
+
     let many = (0..100).map(|n| format!("addr=h:1 name={n:x<500} idle=0 flags=N cmd=get\n"));
     let text = parse_redirected_clients(many.collect::<String>().as_bytes()).to_string();
-    assert!(text.ends_with("and 92 more") && text.len() < 500, "{text}");
+    assert!(text.ends_with("and 92 more"), "{text}");
+    assert!(text.len() < 500, "{text}");
 }
 
 #[test]
@@ -208,11 +231,13 @@ fn clients_that_sent_readonly_count_only_if_they_write() {
         let line = format!("id=1 addr=10.0.0.9:5 name=shop idle=0 flags=r cmd={command}\n");
         parse_redirected_clients(line.as_bytes()).count
     };
+
     for write in
         ["set", "hincrby", "xgroup|create", "getex", "blpop", "json.set", "JSON.ARRAPPEND", "bf.madd"]
     {
         assert_eq!(count(write), 1, "{write}");
     }
+
     for read in
         ["get", "xinfo|stream", "touch", "evalsha", "exec", "json.get", "FT.SEARCH", "readonly", "ping"]
     {
@@ -222,10 +247,11 @@ fn clients_that_sent_readonly_count_only_if_they_write() {
 
 #[test]
 fn commands_without_keys_that_the_old_primary_still_runs_are_not_missing() {
-    // It also runs the 400 writes of the new primary.
+    // The old primary also runs the 400 writes of the new primary.
     let mut traffic = Traffic::after(180, &USUAL).crash_and_promote("m1", "r1");
     traffic.run(300, &[("r1", COMMANDS, 401), ("m1", COMMANDS, 1000), OTHERS]);
     assert!(!traffic.has_fired);
+
     let mut traffic = Traffic::after(180, &USUAL).crash_and_promote("m1", "r1");
     traffic.run(300, &[("r1", COMMANDS, 401), ("m1", COMMANDS, 400), OTHERS]);
     assert!(traffic.has_fired);
@@ -238,7 +264,9 @@ fn job_that_ends_around_a_handover_is_no_finding_also_if_the_old_primary_is_stop
         if is_stopped {
             traffic.cluster = traffic.cluster.kill("m1");
         }
+
         traffic.run(240, &[("r1", COMMANDS, 101), OTHERS]);
+
         assert!(!traffic.has_fired, "{is_stopped}");
     }
 }
@@ -248,7 +276,9 @@ fn job_that_has_ended_before_a_crash_is_not_missing() {
     let mut traffic = Traffic::after(300, &USUAL);
     traffic.run(30, &[("m1", COMMANDS, 101), OTHERS]);
     let mut traffic = traffic.crash_and_promote("m1", "r1");
+
     traffic.run(150, &[("r1", COMMANDS, 101), OTHERS]);
+
     assert!(!traffic.has_fired);
 }
 
@@ -260,6 +290,7 @@ fn handover_is_no_excuse_if_the_old_primary_had_clients_when_it_stopped() {
         traffic.cluster = traffic.cluster.kill("m1");
         traffic.run(120, &[OTHERS])
     };
+
     assert_eq!(stop_after(60, &STUCK).finding(CODE).situation, "clients_absent");
     assert_eq!(stop_after(15, &STUCK).finding(CODE).situation, "clients_absent");
     assert!(stop_after(60, &[OTHERS]).is_clear(CODE), "the old primary has shown that no client stayed");
@@ -267,15 +298,18 @@ fn handover_is_no_excuse_if_the_old_primary_had_clients_when_it_stopped() {
 
 #[test]
 fn requests_that_fail_on_a_removed_node_are_reported() {
-    for (mut traffic, name) in
-        [(Traffic::after(180, &USUAL).promote("r1"), "m1"), (Traffic::after(30, &USUAL), "r3")]
-    {
+    let cases = [(Traffic::after(180, &USUAL).promote("r1"), "m1"), (Traffic::after(30, &USUAL), "r3")];
+
+    for (mut traffic, name) in cases {
         traffic.cluster = traffic.cluster.strangers(&[name]);
         assert!(traffic.run(120, &[OTHERS]).is_clear("requests_failing"));
+
         let checked = traffic.run(150, &[OTHERS, (name, "errorstat_CLUSTERDOWN", 30)]);
         let start = format!("30 requests/s fail with CLUSTERDOWN on {}", traffic.cluster.address(name));
         assert!(checked.finding("requests_failing").summary.starts_with(&start));
-        assert_eq!((checked.is_due("requests_failing"), traffic.has_fired), (Some(true), false));
+        assert_eq!(checked.is_due("requests_failing"), Some(true));
+        assert!(!traffic.has_fired);
+
         assert!(traffic.run(30, &[OTHERS]).is_clear("requests_failing"));
     }
 }
