@@ -19,7 +19,7 @@ const MEGABYTE: u64 = 1_000_000;
 /// The memory of the links of a node whose buffers are empty.
 const IDLE_BYTES: u64 = 10_720;
 
-/// The cluster after m1 has sent messages of this kind for so many seconds.
+/// The cluster after `m1` has sent 100 messages of this kind per second until `second`.
 fn sending(cluster: Cluster, kind: &str, second: u64) -> Cluster {
     let messages = 100 * second;
     let all = 2010 + messages;
@@ -91,8 +91,9 @@ fn follow(end: u64, cluster_at: impl Fn(u64) -> Cluster) -> Course {
 
 #[track_caller]
 fn assert_due_from(course: &Course, first: u64, end: u64) {
-    let mut seconds = (first..=end).step_by(5);
-    assert!(seconds.all(|second| course.due_at.contains(&second)), "{course:?}");
+    for second in (first..=end).step_by(5) {
+        assert!(course.due_at.contains(&second), "{course:?}");
+    }
 }
 
 #[test]
@@ -135,7 +136,8 @@ fn application_with_sharded_channels_is_not_told_to_use_them() {
     let checked = poll_until(30, |second| with_slow_link(sending(healthy(), "publishshard", second), second));
 
     let steps = checked.shown_steps(CODE).join(" ");
-    assert!(steps.contains("fewer or smaller") && !steps.contains("SSUBSCRIBE"), "{steps}");
+    assert!(steps.contains("fewer or smaller"), "{steps}");
+    assert!(!steps.contains("SSUBSCRIBE"), "{steps}");
 }
 
 #[test]
@@ -171,7 +173,7 @@ fn server_that_reports_no_buffers_is_judged_by_its_pings() {
     assert!(fast.open_at.is_empty(), "{fast:?}");
 }
 
-/// Redis 6.2 does not have the setting.
+/// Removes the limit of the send buffers from a snapshot, because Redis 6.2 does not have that setting.
 fn remove_limit(snapshot: &mut NodeSnapshot) {
     if let Ok(settings) = &mut snapshot.settings {
         let others = settings.0.iter().filter(|(name, _)| name != LIMIT);
@@ -217,7 +219,8 @@ fn finding_closes_soon_after_the_link_has_caught_up() {
         if second <= 60 { with_slow_link(publishing(second), second) } else { publishing(second) }
     });
 
-    assert!(course.open_at.contains(&60) && !course.open_at.contains(&100), "{course:?}");
+    assert!(course.open_at.contains(&60), "{course:?}");
+    assert!(!course.open_at.contains(&100), "{course:?}");
     assert!(course.due_at.is_empty(), "{course:?}");
 }
 
@@ -242,7 +245,8 @@ fn two_bursts_that_close_a_link_send_no_alert() {
         with_closed_links(publishing(second), count as u64)
     });
 
-    assert!(course.open_at.contains(&260) && !course.open_at.contains(&310), "{course:?}");
+    assert!(course.open_at.contains(&260), "{course:?}");
+    assert!(!course.open_at.contains(&310), "{course:?}");
     assert!(course.due_at.is_empty(), "{course:?}");
 }
 

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::checks::polls::on_all;
 use crate::common::captures::{self, State};
 use crate::common::scenario::{Analyzer, CheckedPoll, analyze, commands, evidence};
 use crate::common::simulated_cluster::{Cluster, Server};
@@ -39,18 +40,23 @@ fn only_note(checked: &CheckedPoll) -> &Finding {
 #[test]
 fn missing_optional_permission_is_a_note_and_changes_no_verdict() {
     let refuse = |cluster: Cluster, name| cluster.refuse(name, CommandId::ConfigGet, &noperm("config|get"));
-    let checked = analyze(&["m1", "m2"].into_iter().fold(healthy(), refuse));
+
+    let checked = analyze(&refuse(refuse(healthy(), "m1"), "m2"));
+
     assert_eq!(checked.firing(), [""; 0]);
     assert_eq!(check_report::compute_verdict(&checked.0), check_report::Verdict::Ok);
+
     let some = only_note(&checked);
     assert_eq!(some.subject.nodes.len(), 2);
     assert!(some.summary.ends_with("10.0.0.1:6379, 10.0.0.2:6379 refuse an optional command to user mon"));
     assert!(evidence(some, "effects").starts_with("CONFIG GET: address_lost, "));
     assert_eq!(evidence(some, "acl"), "ACL SETUSER mon +config|get");
+
     // Without quotes a shell would interpret `|` as a pipe, and the command would grant all of CONFIG.
     let commands = &checked.0.notes[0].shell_commands;
     assert_eq!(commands[0], "redis-cli -h 10.0.0.1 -p 6379 ACL SETUSER mon '+config|get'");
     assert_eq!(commands.len(), 2);
+
     assert_eq!(analyze(&healthy()).0.notes, []);
 }
 
@@ -58,13 +64,16 @@ fn missing_optional_permission_is_a_note_and_changes_no_verdict() {
 fn missing_required_permission_is_a_finding() {
     let cluster = healthy().refuse("r1", CommandId::ClusterNodes, &noperm("cluster|nodes"));
     let cluster = cluster.refuse("r1", CommandId::SlowlogLen, &noperm("slowlog|len"));
+
     let checked = analyze(&cluster);
+
     assert_eq!(checked.firing(), ["view_incomplete"]);
     let finding = checked.finding("view_incomplete");
     assert_eq!(evidence(finding, "missing_rights"), "+cluster|nodes");
     let command = &commands(&checked, "view_incomplete")[0];
     assert_eq!(command, "redis-cli -h 10.0.0.4 -p 6379 ACL SETUSER mon '+cluster|nodes'");
     assert_eq!(evidence(only_note(&checked), "acl"), "ACL SETUSER mon +slowlog|len");
+
     // INFO with a section needs the same permission as INFO.
     let cluster = healthy().refuse("r1", CommandId::Info, &noperm("info"));
     let checked = analyze(&cluster.refuse("r1", CommandId::CommandStats, &noperm("info")));
@@ -83,37 +92,46 @@ fn intentionally_omitted_permission_is_not_a_note() {
 fn unknown_checks(cluster: &Cluster) -> BTreeSet<&'static str> {
     let mut analyzer = Analyzer::new();
     analyzer.poll(cluster);
+
     let checked = analyzer.poll(&cluster.clone().later(Duration::from_secs(60)));
+
     let is_unknown = |code: &&str| !checked.unknown(code).is_empty();
     CHECKS.iter().map(|check| check.code).filter(is_unknown).collect()
 }
 
 #[test]
 fn commands_list_the_checks_that_need_them() {
+    let mut unknown_results = 0;
     for server in [Server::Redis72, Server::Redis84, Server::Valkey9] {
         // With a buffer limit the check of bus links needs the buffer sizes too.
-        let limited =
-            |cluster: Cluster, name: &String| cluster.setting(name, "cluster-link-sendbuf-limit", "1000");
-        let healthy_cluster = healthy().names().iter().fold(healthy().server(server), limited);
+        let healthy_cluster = on_all(healthy().server(server), |it, name| {
+            it.setting(name, "cluster-link-sendbuf-limit", "1000")
+        });
         let before = unknown_checks(&healthy_cluster);
-        for command_id in
-            CommandId::ALL.into_iter().filter(|command_id| command_id.definition().need == Need::Optional)
-        {
-            let refuse = |cluster: Cluster, name: &String| cluster.refuse(name, command_id, &noperm("x"));
-            let refused = healthy_cluster.names().iter().fold(healthy_cluster.clone(), refuse);
+
+        let optional =
+            CommandId::ALL.into_iter().filter(|command_id| command_id.definition().need == Need::Optional);
+        for command_id in optional {
+            let refused =
+                on_all(healthy_cluster.clone(), |it, name| it.refuse(name, command_id, &noperm("x")));
+
             let row = command_id.definition();
             let named: Vec<&str> = row.if_denied.split([' ', ',', ':']).collect();
             for code in unknown_checks(&refused).difference(&before) {
                 assert!(named.contains(code), "{server:?}: {code} is unknown without {}", row.name);
+                unknown_results += 1;
             }
         }
     }
+
+    assert!(unknown_results > 0);
 }
 
 #[test]
 fn every_command_describes_the_effect_of_its_refusal() {
     for command_id in &COMMANDS {
         assert!(!command_id.if_denied.is_empty(), "{}", command_id.name);
+
         let names = command_id.if_denied.split([' ', ',', ':']).filter(|word| word.contains('_'));
         for name in names.filter(|name| !name.starts_with("rediscluster_")) {
             assert!(CHECKS.iter().any(|check| check.code == name), "{}: no check {name}", command_id.name);
@@ -159,12 +177,14 @@ fn acl_line_of_every_recorded_server_contains_exactly_its_commands() {
     for state in healthy_states() {
         let line = acl_line_for(&state.server);
         let replies = &state.nodes()[0].1;
-        for command_id in
-            CommandId::ALL.into_iter().filter(|command_id| !command_id.definition().acl_rule.is_empty())
-        {
+
+        let with_rule =
+            CommandId::ALL.into_iter().filter(|command_id| !command_id.definition().acl_rule.is_empty());
+        for command_id in with_rule {
             let Some(has) = has_command(replies, command_id) else { continue };
             // Redis 6.2 has CONFIG GET, but accepts only one name.
             let has = has || command_id == CommandId::ConfigGet;
+
             assert_eq!(
                 acl_rules(&line).contains(&command_id.definition().acl_rule),
                 has,
@@ -174,6 +194,7 @@ fn acl_line_of_every_recorded_server_contains_exactly_its_commands() {
             checked += 1;
         }
     }
+
     assert!(checked > 100, "{checked}");
 }
 
@@ -183,6 +204,7 @@ fn healthy_cluster_of_every_recorded_version_is_ok_with_the_rules_that_all_versi
     let line = acl_line(redis_7_0);
     let granted = acl_rules(&line);
     let mut noted = BTreeSet::new();
+
     for state in healthy_states() {
         let mut nodes: Vec<Replies> = state.nodes().into_iter().map(|(_, replies)| replies).collect();
         let mut refused = BTreeSet::new();
@@ -191,14 +213,19 @@ fn healthy_cluster_of_every_recorded_version_is_ok_with_the_rules_that_all_versi
             let exists = !matches!(&*answer.reply, Reply::Error { .. });
             if exists && !granted.contains(&rule) {
                 answer.reply = Arc::new(Reply::error(&noperm("x")));
-                refused.extend((!rule.is_empty()).then_some(rule));
+                if !rule.is_empty() {
+                    refused.insert(rule);
+                }
             }
         }
+
         let checked = Analyzer::new().replies(&nodes);
+
         let firing: Vec<_> =
             checked.0.check_results.iter().filter(|j| matches!(j.state, CheckState::Firing(_))).collect();
         assert!(firing.is_empty(), "{state}: {firing:#?}");
         assert_eq!(check_report::compute_verdict(&checked.0), check_report::Verdict::Ok, "{state}");
+
         let offered = checked.0.notes.iter().flat_map(|note| {
             let line = evidence(&note.content, "acl");
             acl_rules(&line).into_iter().map(str::to_owned).collect::<Vec<_>>()
@@ -208,8 +235,14 @@ fn healthy_cluster_of_every_recorded_version_is_ok_with_the_rules_that_all_versi
             offered.iter().map(String::as_str).eq(refused.iter().copied()),
             "{state}: {offered:?} {refused:?}"
         );
-        noted.extend((!refused.is_empty()).then_some(state.server));
+
+        if !refused.is_empty() {
+            noted.insert(state.server);
+        }
     }
-    assert!(noted.contains("valkey-9.1.2") && noted.contains("redis-8.6.3"), "{noted:?}");
-    assert!(!noted.contains("redis-6.2.16") && !noted.contains("redis-7.0.15"), "{noted:?}");
+
+    assert!(noted.contains("valkey-9.1.2"), "{noted:?}");
+    assert!(noted.contains("redis-8.6.3"), "{noted:?}");
+    assert!(!noted.contains("redis-6.2.16"), "{noted:?}");
+    assert!(!noted.contains("redis-7.0.15"), "{noted:?}");
 }

@@ -9,19 +9,23 @@ use crate::checks::timeline::Timeline;
 use crate::common::scenario::{Analyzer, CheckedPoll, evidence};
 use crate::common::simulated_cluster::{Cluster, START};
 
-/// Polls a cluster whose nodes all fail like this, after so many polls in which they have replied.
+/// Polls a cluster whose nodes all fail with this error, after `healthy_polls` polls in which they have replied.
 fn poll_failing(healthy_polls: usize, error: &QueryError, cause: ErrorCause) -> CheckedPoll {
     let mut timeline = Timeline::new();
     for _ in 0..healthy_polls {
         timeline.poll(&healthy(), 1);
     }
+
     timeline.analyzer.add_to_snapshot = Some(Box::new(move |snapshot| snapshot.error_cause = Some(cause)));
     timeline.poll(&on_all(healthy(), |cluster, name| cluster.silent(name, error.clone())), 2)
 }
 
 #[test]
 fn fault_on_the_side_of_the_exporter_is_an_incomplete_view() {
-    let (tls, connect) = (QueryError::Tls("failed".to_owned()), QueryError::Connect("failed".to_owned()));
+    let tls = QueryError::Tls("failed".to_owned());
+    let connect = QueryError::Connect("failed".to_owned());
+
+    // The healthy polls, the error and its cause, the situation, and the beginning of the only step.
     for (healthy_polls, error, cause, situation, first_words) in [
         (1, &connect, ErrorCause::OutOfFiles, "too_few_open_files", "Raise the exporter's hard limit"),
         (1, &connect, ErrorCause::RepliesCutOff, "replies_are_cut_off", "Remove the output buffer limit"),
@@ -29,6 +33,7 @@ fn fault_on_the_side_of_the_exporter_is_an_incomplete_view() {
         (0, &tls, ErrorCause::PlainPort, "wrong_scheme", "Write the seed as"),
     ] {
         let checked = poll_failing(healthy_polls, error, cause);
+
         assert_eq!(checked.firing(), ["view_incomplete"], "{cause:?}");
         assert_eq!(checked.finding("view_incomplete").situation, situation);
         checked.assert_steps("view_incomplete", &[first_words]);
@@ -93,6 +98,7 @@ fn dead_cluster_pages_although_one_query_lacks_a_file_descriptor() {
 #[test]
 fn unreachable_cluster_is_told_apart_by_its_error() {
     let unresolved = QueryError::Resolve { host: "redis".to_owned(), text: "no such name".to_owned() };
+
     for (error, cause, situation) in [
         (QueryError::Loading("LOADING".to_owned()), ErrorCause::Other, "loading"),
         (QueryError::Tls("expired".to_owned()), ErrorCause::CertificateExpired, "certificate_rejected"),
@@ -111,14 +117,14 @@ fn exporter_outside_of_the_network_of_the_nodes_needs_an_address_map() {
         *node = Replies::from_error(node.target.clone(), START, Default::default(), error);
     }
     replies.push(seed);
+
     let checked = Analyzer::new().replies(&replies);
+
     for code in ["view_incomplete", "node_unreachable"] {
         let finding = &checked.findings(code)[0];
         assert_eq!(finding.situation, "internal_addresses", "{code}");
-        assert!(
-            evidence(finding, "configuration").contains(r#""10.0.0.1:6379": "127.0.0.1:7000""#),
-            "{code}"
-        );
+        let configuration = evidence(finding, "configuration");
+        assert!(configuration.contains(r#""10.0.0.1:6379": "127.0.0.1:7000""#), "{code}");
     }
 }
 

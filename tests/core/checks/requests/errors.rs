@@ -7,6 +7,7 @@ use crate::common::scenario::commands;
 #[test]
 fn half_of_the_requests_page_only_if_fewer_succeed() {
     let denied = change(&USUAL, &[Rejected("get", "NOPERM", 70.0), Ok("set", 30.0)]);
+
     assert_eq!(priority(&denied), "P1");
     assert_eq!(
         denied.finding("commands_refused").summary,
@@ -14,7 +15,9 @@ fn half_of_the_requests_page_only_if_fewer_succeed() {
          usually 100/s."
     );
     assert_eq!(commands(&denied, "commands_refused"), ["redis-cli -h 10.0.0.1 -p 6379 ACL LOG 5"]);
-    assert_eq!(priority(&change(&USUAL, &usual_and(&[Failed("incr", "WRONGTYPE", 900.0)]))), "P2");
+
+    let added = change(&USUAL, &usual_and(&[Failed("incr", "WRONGTYPE", 900.0)]));
+    assert_eq!(priority(&added), "P2");
 }
 
 #[test]
@@ -36,7 +39,10 @@ fn share_and_rate_have_a_minimum() {
         let after = [Ok("get", requests * (1.0 - share)), Failed("get", "WRONGTYPE", requests * share)];
         priority(&change(&[Ok("get", requests)], &after))
     };
-    assert_eq!([with_errors(0.06, 100.0), with_errors(0.04, 100.0), with_errors(0.2, 2.0)], ["P2", "", ""]);
+
+    assert_eq!(with_errors(0.06, 100.0), "P2");
+    assert_eq!(with_errors(0.04, 100.0), "");
+    assert_eq!(with_errors(0.2, 2.0), "");
 }
 
 #[test]
@@ -44,6 +50,7 @@ fn rare_command_counts_if_it_has_worked() {
     let broken = usual_and(&[Failed("hincrby", "ERR", 1.0)]);
     assert_eq!(priority(&change(&usual_and(&[Ok("hincrby", 1.0)]), &broken)), "P2");
     assert_eq!(priority(&change(&USUAL, &broken)), "P3");
+
     let mut subscribed = Traffic::after(&[Ok("subscribe", 1.0)], 1);
     subscribed.poll(&USUAL, 5);
     assert_eq!(priority(&subscribed.poll(&usual_and(&[Rejected("subscribe", "NOPERM", 1.0)]), 6)), "P2");
@@ -56,7 +63,9 @@ fn new_primary_is_compared_with_the_previous_one() {
     traffic.set("r1", "number_of_libraries", "0");
     traffic.cluster = traffic.cluster.clone().promote("r1");
     traffic.node = "r1";
+
     let checked = traffic.poll(&usual_and(&[Failed("fcall", "ERR", 2.0)]), 26);
+
     let summary = "Every FCALL on 10.0.0.4:6379 has failed with ERR for 2 min (2.0/s). This node has no function library, and \
                    10.0.0.2:6379 has 1.";
     assert_eq!(describe(&checked), ("functions_are_missing", summary));
@@ -67,7 +76,9 @@ fn new_primary_is_compared_with_the_previous_one() {
 fn error_that_was_seen_to_begin_stays_urgent_also_after_a_restart() {
     let mut traffic = Traffic::after(&USUAL, 5);
     let broken = [Failed("get", "WRONGTYPE", 70.0), Ok("set", 30.0)];
+
     assert_eq!(priority(&traffic.poll(&broken, 90)), "P1");
+
     traffic.timeline.restart(20);
     traffic.reset_counters();
     assert_eq!(priority(&traffic.poll(&broken, 3)), "P1");
@@ -77,18 +88,16 @@ fn error_that_was_seen_to_begin_stays_urgent_also_after_a_restart() {
 #[test]
 fn scripts_are_judged_by_their_own_failures() {
     let working = [Ok("evalsha", 10.0), Ok("hget", 210.0)];
+
     let broken = [Failed("evalsha", "WRONGTYPE", 10.0), Ok("hget", 200.0), Failed("hget", "", 10.0)];
-    assert!(
-        describe(&change(&working, &broken))
-            .1
-            .starts_with("Every EVALSHA on 10.0.0.1:6379 has failed with WRONGTYPE")
-    );
+    let checked = change(&working, &broken);
+    let (_, summary) = describe(&checked);
+    assert!(summary.starts_with("Every EVALSHA on 10.0.0.1:6379 has failed with WRONGTYPE"));
+
     let some = [Ok("evalsha", 8.0), Failed("evalsha", "ERR", 2.0), Ok("hget", 210.0)];
-    assert!(
-        describe(&change(&working, &some))
-            .1
-            .starts_with("20 % of the EVALSHA calls on 10.0.0.1:6379 have failed with ERR")
-    );
+    let checked = change(&working, &some);
+    let (_, summary) = describe(&checked);
+    assert!(summary.starts_with("20 % of the EVALSHA calls on 10.0.0.1:6379 have failed with ERR"));
 }
 
 #[test]
@@ -96,8 +105,10 @@ fn direct_errors_count_next_to_scripts_if_the_counters_prove_them() {
     let with_scripts = usual_and(&[Ok("evalsha", 5.0), Ok("hget", 5.0)]);
     let replaced = [&with_scripts[1..], &[Failed("get", "WRONGTYPE", 70.0)]].concat();
     assert_eq!(priority(&change(&with_scripts, &replaced)), "P1");
+
     let added = [&with_scripts[..], &[Failed("incr", "WRONGTYPE", 40.0)]].concat();
     assert_eq!(priority(&change(&with_scripts, &added)), "");
+
     // All but five commands per second came over the network.
     let read = [&added[..], &[Counter("total_reads_processed", 145.0)]].concat();
     assert_eq!(priority(&change(&with_scripts, &read)), "P2");
@@ -110,6 +121,7 @@ fn code_and_command_are_paired_only_where_their_counts_match() {
         let after = usual_and(&[Failed("incr", "ERR", incr), Failed("lpush", "WRONGTYPE", 20.0)]);
         describe(&change(&before, &after)).1.to_owned()
     };
+
     assert_eq!(
         summary(10.0),
         "23 % of the requests on 10.0.0.1:6379 have failed for 25 s (30/s). Errors: WRONGTYPE 20/s, ERR 10/s. Failing commands: \
@@ -126,6 +138,7 @@ fn causes_have_their_own_steps() {
         (Unknown(20.0), "commands_are_unknown"),
         (Failed("xreadgroup", "NOGROUP", 20.0), "group_is_missing"),
     ];
+
     for (errors, situation) in causes {
         assert_eq!(describe(&change(&USUAL, &usual_and(&[errors]))).0, situation);
     }
@@ -134,6 +147,7 @@ fn causes_have_their_own_steps() {
 #[test]
 fn code_of_a_script_appears_nowhere() {
     let checked = change(&USUAL, &usual_and(&[Failed("eval", "alice@example.com", 20.0)]));
+
     assert!(describe(&checked).1.contains("have an error code of a script or module"));
     assert!(!format!("{:?}", checked.0.check_results).contains("alice"));
 }
@@ -143,6 +157,8 @@ fn errors_on_a_replica_do_not_page() {
     let mut traffic = Traffic::after(&[], 1);
     traffic.node = "r1";
     traffic.poll(&USUAL, 5);
+
     let checked = traffic.poll(&[Rejected("get", "NOPERM", 70.0), Ok("set", 30.0)], 6);
+
     assert_eq!(priority(&checked), "P2");
 }

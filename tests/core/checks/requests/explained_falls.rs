@@ -9,7 +9,8 @@ const FEW_VISITS: [Each; 1] = [Ok("get", 3.0)];
 const DAY: [Each; 4] = [Ok("get", 60.0), Ok("rename", 2.0), Ok("hgetall", 2.0), Ok("del", 2.0)];
 const IDLE_WORKER: [Each; 1] = [Failed("rename", "ERR", 2.0)];
 
-/// The worst priority in the six minutes after the loads of the first and of the other primaries have changed.
+/// The worst priority in the six minutes after the loads have changed. Each pair has the load of the first primary, and then
+/// the load of the other primaries.
 fn worst_after(before: [&[Each]; 2], after: [&[Each]; 2]) -> &'static str {
     let mut traffic = Traffic::with_past(&[]);
     traffic.poll_shards(before[0], before[1], 20);
@@ -34,6 +35,7 @@ fn idle_script_does_not_page_when_fewer_commands_arrive() {
     let day = [Ok("get", 60.0), Ok("eval", 2.0), Ok("rename", 2.0), Counter("total_reads_processed", 62.0)];
     let night = [Failed("eval", "ERR", 2.0), Counter("total_reads_processed", 2.0)];
     assert_eq!(worst_after([&day, &day], [&night, &night]), "P2");
+
     let day = [Ok("get", 12.0), Ok("eval", 2.0), Ok("rename", 2.0), Counter("total_reads_processed", 14.0)];
     assert_eq!(worst_after([&day, &VISITS], [&night, &[]]), "P2");
 }
@@ -47,8 +49,8 @@ fn errors_that_have_not_risen_explain_nothing() {
 #[test]
 fn function_that_is_broken_on_all_shards_pages() {
     let reads = Counter("total_reads_processed", 10.0);
-    let (working, broken) =
-        ([Ok("fcall", 10.0), Ok("hget", 200.0), reads], [Failed("fcall", "ERR", 10.0), reads]);
+    let working = [Ok("fcall", 10.0), Ok("hget", 200.0), reads];
+    let broken = [Failed("fcall", "ERR", 10.0), reads];
     assert_eq!(worst_after([&working, &working], [&broken, &broken]), "P1");
 
     // The application sends six more commands after each call that succeeds.
@@ -58,7 +60,8 @@ fn function_that_is_broken_on_all_shards_pages() {
 
 #[test]
 fn clients_that_back_off_page() {
-    let (working, broken) = ([Ok("hincrby", 20.0), Ok("get", 20.0)], [Failed("hincrby", "ERR", 1.0)]);
+    let working = [Ok("hincrby", 20.0), Ok("get", 20.0)];
+    let broken = [Failed("hincrby", "ERR", 1.0)];
     assert_eq!(worst_after([&working, &working], [&broken, &broken]), "P1");
     assert_eq!(worst_after([&working, &VISITS], [&broken, &[]]), "P1");
 
@@ -86,6 +89,7 @@ fn missing_function_library_pages_however_few_its_errors_are() {
     let day = [Ok("get", 60.0), Ok("fcall", 2.0), Counter("total_reads_processed", 62.0)];
     traffic.poll_shards(&day, &VISITS, 20);
     traffic.set("m1", "number_of_libraries", "0");
+
     assert_eq!(priority(&traffic.poll(&[Failed("fcall", "ERR", 2.0)], 6)), "P1");
 }
 
@@ -95,7 +99,9 @@ fn few_errors_page_while_writes_are_paused() {
     traffic.poll_shards(&DAY, &VISITS, 20);
     traffic.set("m1", "paused_actions", "write");
     traffic.set("m1", "paused_reason", "client_pause");
+
     let checked = traffic.poll(&IDLE_WORKER, 6);
+
     let situations = Vec::from_iter(checked.findings("commands_refused").iter().map(|it| it.situation));
     assert_eq!(situations, ["other_errors", "writes_are_paused"]);
 }

@@ -6,12 +6,12 @@ use super::{Traffic, USUAL, describe, priority, usual_and, worst_priority};
 const READS: [Each; 1] = [Ok("get", 100.0)];
 const REFUSED: [Each; 1] = [Failed("auth", "WRONGPASS", 5.0)];
 
-/// The same reads, of which this share fails.
+/// The load of `READS`, of which this share fails.
 fn fail_reads(share: f64) -> [Each; 2] {
     [Ok("get", 100.0 * (1.0 - share)), Failed("get", "WRONGTYPE", 100.0 * share)]
 }
 
-/// A cluster in which 30 % of the reads failed before the exporter started, and none in so many polls since.
+/// A cluster in which 30 % of the reads failed before the exporter started, and none in the `polls` polls since.
 fn observe_after_errors(polls: usize) -> Traffic {
     let mut traffic = Traffic::with_past(&[("m1", &fail_reads(0.3), 100)]);
     traffic.poll(&READS, polls);

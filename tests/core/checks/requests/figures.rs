@@ -29,8 +29,10 @@ fn counters_have_only_requests_and_go_on_after_a_reset() {
     let others =
         [Ok("ping", 9.0), Ok("auth", 9.0), Ok("replconf", 1.0), Ok("cluster|countkeysinslot", 999.0)];
     let load = [&USUAL[..], &others, &[Rejected("get", "MOVED", 9.0), Rejected("set", "OOM", 2.0)]].concat();
+
     let mut traffic = Traffic::after(&load, 1);
     assert_eq!(read_counters(&traffic.poll(&load, 4)), (2040, 40));
+
     traffic.reset_counters();
     assert_eq!(read_counters(&traffic.poll(&load, 2)), (3060, 60));
 }
@@ -43,23 +45,23 @@ fn errors_are_counted_by_code_without_those_of_normal_operation() {
             &[("redis_node", "10.0.0.1:6379"), ("error", code)],
         )
     };
+
     let errors =
         [Rejected("set", "OOM", 2.0), Failed("auth", "WRONGPASS", 1.0), Rejected("get", "MOVED", 9.0)];
     let mut traffic = Traffic::after(&USUAL, 2);
+
     let checked = traffic.poll(&usual_and(&errors), 4);
-    assert_eq!(
-        ["OOM", "WRONGPASS", "MOVED"].map(|code| count(&checked, code)),
-        [Some(40.0), Some(20.0), Some(0.0)]
-    );
+    assert_eq!(count(&checked, "OOM"), Some(40.0));
+    assert_eq!(count(&checked, "WRONGPASS"), Some(20.0));
+    assert_eq!(count(&checked, "MOVED"), Some(0.0));
 
     for code in ["BUSY", "LOADING", "NOPERM"] {
         traffic.poll(&usual_and(&[Rejected("set", code, 1.0), Rejected("set", "OOM", 2.0)]), 1);
     }
     let checked = traffic.poll(&USUAL, 1);
-    assert_eq!(
-        ["OOM", "WRONGPASS", "BUSY"].map(|code| count(&checked, code)),
-        [Some(70.0), Some(20.0), Some(5.0)]
-    );
+    assert_eq!(count(&checked, "OOM"), Some(70.0));
+    assert_eq!(count(&checked, "WRONGPASS"), Some(20.0));
+    assert_eq!(count(&checked, "BUSY"), Some(5.0));
 }
 
 #[test]
@@ -74,8 +76,12 @@ fn share_of_failing_commands_is_measured() {
     let ratio = |checked: &CheckedPoll| {
         find_impact(checked).commands.map(|commands| (commands.ratio * 100.0).round())
     };
-    assert_eq!(ratio(&change(&USUAL, &[Ok("get", 70.0), Rejected("set", "NOPERM", 30.0)])), Some(30.0));
-    assert_eq!(ratio(&change(&USUAL, &usual_and(&[Failed("auth", "WRONGPASS", 30.0)]))), Some(0.0));
+
+    let refused_writes = change(&USUAL, &[Ok("get", 70.0), Rejected("set", "NOPERM", 30.0)]);
+    assert_eq!(ratio(&refused_writes), Some(30.0));
+
+    let forgotten_client = change(&USUAL, &usual_and(&[Failed("auth", "WRONGPASS", 30.0)]));
+    assert_eq!(ratio(&forgotten_client), Some(0.0));
 
     let mut locked_out = Traffic::after(&USUAL, 5);
     locked_out.set("m1", "connected_clients", "9");
@@ -86,7 +92,9 @@ fn share_of_failing_commands_is_measured() {
 fn share_is_unknown_where_only_redirected_clients_fail() {
     let mut traffic = Traffic::after(&USUAL, 5);
     traffic.cluster = traffic.cluster.clone().setting("m2", "cluster-preferred-endpoint-type", "hostname");
+
     let checked = traffic.poll(&USUAL, 6);
+
     assert_eq!(
         find_impact(&checked),
         Impact { effect: Effect::CommandsFail, slots_ratio: 0.0, commands: None }
@@ -95,6 +103,7 @@ fn share_is_unknown_where_only_redirected_clients_fail() {
         checked.finding("address_lost").impact.unwrap().to_string(),
         "New and redirected clients fail on 100 % of the slots. Open connections still work"
     );
+
     // The applications start again, and find no node.
     assert_eq!(find_impact(&traffic.poll(&[], 100)).commands.unwrap().ratio, 1.0);
 }
@@ -102,13 +111,17 @@ fn share_is_unknown_where_only_redirected_clients_fail() {
 #[test]
 fn share_is_unknown_while_a_node_closes_connections() {
     let calm = usual_and(&[Counter("evicted_clients", 0.0)]);
-    assert_eq!(find_impact(&change(&calm, &usual_and(&[Counter("evicted_clients", 2.0)]))).commands, None);
+
+    let checked = change(&calm, &usual_and(&[Counter("evicted_clients", 2.0)]));
+
+    assert_eq!(find_impact(&checked).commands, None);
 }
 
 #[test]
 fn share_is_unknown_if_a_busy_primary_is_not_measured() {
     let mut traffic = Traffic::with_past(&[]);
     traffic.poll_shards(&USUAL, &USUAL, 20);
+
     let refused = [Ok("get", 70.0), Rejected("set", "NOPERM", 30.0)];
     assert_eq!(find_impact(&traffic.poll(&refused, 6)).commands, None, "the other requests have stopped");
 }
@@ -118,8 +131,10 @@ fn series_of_an_error_code_exists_before_its_first_error() {
     for (code, label) in [("OOM", "OOM"), ("WRONGTYPE", "WRONGTYPE"), ("NOPERM", "NOPERM"), ("OWN", "other")]
     {
         let mut traffic = Traffic::after(&USUAL, 2);
+
         let polls = [traffic.poll(&USUAL, 1), traffic.poll(&usual_and(&[Rejected("set", code, 100.0)]), 1)];
         let scrapes = polls.map(|checked| samples(&Arc::new(checked.0)));
+
         for name in ["rediscluster_node_request_errors_total", "rediscluster_node_errors_total"] {
             let values = scrapes
                 .each_ref()
@@ -138,8 +153,10 @@ fn replica_counts_the_successes_of_each_command_whose_failures_it_counts() {
         let of_primary =
             [Ok("set", 500.0), Ok("multi", 5.0), Ok("exec", 5.0), Ok("json.set", 9.0), Ok("arset", 9.0)];
         let load = [&of_primary[..], &[Ok(command, 98.0), Failed(command, "WRONGTYPE", 2.0)]].concat();
+
         let all = samples(&Arc::new(traffic.poll(&load, 5).0));
-        let totals = ["rediscluster_node_requests_total", "rediscluster_node_requests_failed_total"];
-        assert_eq!(totals.map(|name| all.sum(name, &[])), [2000.0, 40.0], "{command}");
+
+        assert_eq!(all.sum("rediscluster_node_requests_total", &[]), 2000.0, "{command}");
+        assert_eq!(all.sum("rediscluster_node_requests_failed_total", &[]), 40.0, "{command}");
     }
 }

@@ -1,7 +1,7 @@
 //! Refused logins: a locked-out application, or a forgotten client.
 
 use super::traffic::Each::{self, Failed, Ok, Rejected};
-use super::{Traffic, USUAL, change, describe, priority, usual_and};
+use super::{Traffic, USUAL, change, describe, priority, usual_and, worst_priority};
 use crate::common::simulated_cluster::Link;
 
 const FORGOTTEN: Each = Failed("auth", "WRONGPASS", 2.0);
@@ -11,7 +11,9 @@ fn application_whose_user_is_deleted_pages() {
     for logins in [100.0, 0.2] {
         let mut traffic = Traffic::after(&USUAL, 5);
         traffic.set("m1", "connected_clients", "2");
+
         let checked = traffic.poll(&[Failed("hello", "WRONGPASS", logins)], 30);
+
         assert_eq!(priority(&checked), "P1", "{logins}");
         assert!(describe(&checked).1.starts_with("Applications are locked out on 10.0.0.1:6379 ("));
         assert_eq!(checked.is_due("commands_refused"), Some(true));
@@ -23,10 +25,13 @@ fn application_that_also_tries_a_replica_stays_locked_out() {
     let refused = [Failed("auth", "WRONGPASS", 5.0)];
     let mut traffic = Traffic::after(&USUAL, 20);
     traffic.set("m1", "connected_clients", "2");
+
     for poll in 0..40 {
         traffic.count_on("r1", &refused);
         let checked = traffic.poll(&refused, 1);
-        assert!(poll < 4 || checked.findings("commands_refused").len() == 1, "poll {poll}");
+        if poll >= 4 {
+            assert_eq!(checked.findings("commands_refused").len(), 1, "poll {poll}");
+        }
     }
 }
 
@@ -40,7 +45,8 @@ fn requests_without_a_login_page_if_they_replace_the_others() {
 #[test]
 fn disabled_user_is_urgent_while_old_connections_still_work() {
     let checked = change(&usual_and(&[Ok("auth", 2.0)]), &usual_and(&[FORGOTTEN]));
-    assert_eq!((priority(&checked), describe(&checked).0), ("P2", "logins_are_refused"));
+    assert_eq!(priority(&checked), "P2");
+    assert_eq!(describe(&checked).0, "logins_are_refused");
 }
 
 #[test]
@@ -48,6 +54,7 @@ fn forgotten_client_is_a_ticket_whatever_the_application_does() {
     let mut traffic = Traffic::after(&USUAL, 20);
     // A deployment with the new password, after which the old one is removed.
     traffic.poll(&usual_and(&[Ok("auth", 10.0)]), 12);
+
     let mut expect_ticket = |load: &[Each], clients: &str| {
         traffic.set("m1", "connected_clients", clients);
         for _ in 0..20 {
@@ -55,10 +62,13 @@ fn forgotten_client_is_a_ticket_whatever_the_application_does() {
         }
         assert_eq!(priority(&traffic.poll(load, 1)), "P3");
     };
+
     expect_ticket(&usual_and(&[FORGOTTEN]), "50");
+
     // The application pauses, and keeps its connections.
     expect_ticket(&[FORGOTTEN], "50");
-    // It is stopped for the night.
+
+    // The application is stopped for the night.
     expect_ticket(&[FORGOTTEN], "2");
 }
 
@@ -66,6 +76,7 @@ fn forgotten_client_is_a_ticket_whatever_the_application_does() {
 fn logins_of_a_replica_are_no_finding() {
     let mut traffic = Traffic::after(&USUAL, 5);
     traffic.cluster = traffic.cluster.clone().link("r1", Link::NeverUp);
+
     let handshakes = [FORGOTTEN, Rejected("ping", "NOAUTH", 2.0), Rejected("replconf", "NOAUTH", 6.0)];
     assert_eq!(priority(&traffic.poll(&usual_and(&handshakes), 6)), "");
     assert_eq!(priority(&traffic.poll(&usual_and(&[Failed("auth", "WRONGPASS", 50.0)]), 6)), "P3");
@@ -81,6 +92,7 @@ fn logins_of_a_replica_page_only_together_with_others_when_the_requests_end() {
         let refused = Failed("auth", "WRONGPASS", logins);
         let handshakes = [refused, Rejected("ping", "NOAUTH", 1.0), Rejected("replconf", "NOAUTH", 4.0)];
         let checked = traffic.poll(&handshakes, 30);
+
         assert_eq!(checked.is_due("commands_refused") == Some(true), is_locked_out, "{logins}");
     }
 }
@@ -88,18 +100,16 @@ fn logins_of_a_replica_page_only_together_with_others_when_the_requests_end() {
 #[test]
 fn logins_that_failed_from_the_start_name_the_doubt() {
     let checked = Traffic::after(&[FORGOTTEN], 1).poll(&[FORGOTTEN], 1);
-    assert!(
-        checked
-            .finding("client_errors")
-            .summary
-            .contains("the applications are idle, or they are locked out")
-    );
+
+    let summary = &checked.finding("client_errors").summary;
+    assert!(summary.contains("the applications are idle, or they are locked out"));
 }
 
 #[test]
 fn logins_that_begin_when_the_requests_collapse_stay_a_p1_with_as_many_connections_as_before() {
     let mut traffic = Traffic::after(&USUAL, 20);
     traffic.poll(&[FORGOTTEN], 4);
+
     for poll in 0..40 {
         if poll == 20 {
             traffic.timeline.restart(5);
@@ -113,15 +123,17 @@ fn logins_that_begin_when_the_requests_collapse_stay_a_p1_with_as_many_connectio
 fn logins_that_begin_after_the_application_has_gone_quiet_are_a_ticket() {
     let mut traffic = Traffic::after(&USUAL, 40);
     traffic.poll(&[], 14);
-    for _ in 0..8 {
-        assert!(["", "P3"].contains(&priority(&traffic.poll(&[FORGOTTEN], 1))));
-    }
+
+    let polls = traffic.poll_shards(&[FORGOTTEN], &[], 8);
+
+    assert_eq!(worst_priority(&polls), "P3");
 }
 
 #[test]
 fn logins_that_grow_as_the_old_connections_close_page() {
     let mut traffic = Traffic::after(&USUAL, 20);
     assert_eq!(priority(&traffic.poll(&usual_and(&[FORGOTTEN]), 30)), "P3");
+
     let checked = traffic.poll(&[Failed("auth", "WRONGPASS", 100.0)], 10);
     assert_eq!(priority(&checked), "P1");
 }

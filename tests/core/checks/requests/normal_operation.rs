@@ -8,10 +8,13 @@ use crate::common::simulated_cluster::Cluster;
 fn assert_quiet(errors: &[Each]) {
     let worked =
         [Ok("evalsha", 1.0), Ok("exec", 1.0), Ok("xgroup|create", 1.0), Ok("incr", 1.0), Ok("ping", 1.0)];
+
     let checked = change(&usual_and(&worked), &[&[Ok("get", 1.0)], errors].concat());
+
     assert_eq!(priority(&checked), "");
     assert!(checked.is_clear("requests_failing"));
-    assert_eq!(super::figures::read_counters(&checked).1, 0);
+    let (_, failed_requests) = super::figures::read_counters(&checked);
+    assert_eq!(failed_requests, 0);
 }
 
 #[test]
@@ -77,6 +80,8 @@ fn errors_are_unknown_without_the_counts_by_command() {
     let mut traffic = Traffic::after(&USUAL, 1);
     let errors = |count: u32| Cluster::healthy(3, 1).info("m1", "errorstat_ERR", &format!("count={count}"));
     traffic.timeline.poll(&errors(0), 5);
+
     let checked = traffic.timeline.poll(&errors(500), 1);
+
     assert!(checked.unknown("requests_failing").contains("INFO commandstats"));
 }

@@ -50,7 +50,8 @@ fn clients_get_no_more_time_than_the_hold() {
         findings.push(timeline.poll(&redirecting, 1).findings(CHECK).len());
     }
 
-    assert_eq!((findings[58], findings[68]), (0, 1));
+    assert_eq!(findings[58], 0);
+    assert_eq!(findings[68], 1);
 }
 
 #[test]

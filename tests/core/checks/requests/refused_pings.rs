@@ -6,24 +6,28 @@ use crate::common::scenario::{Analyzer, CheckedPoll, evidence};
 use crate::common::simulated_cluster::Cluster;
 use redis_cluster_exporter::commands::CommandId;
 
-/// A primary that has sent so many MISCONF errors.
+/// A cluster whose first primary has sent `errors` MISCONF errors.
 fn failing(errors: u64) -> Cluster {
     let cluster = Cluster::healthy(3, 1).info("m1", "errorstat_MISCONF", &format!("count={errors}"));
     cluster.refuse("m1", CommandId::Ping, "MISCONF Redis is configured to save RDB snapshots")
 }
 
-/// The same, and so many refused PINGs by INFO commandstats.
+/// Like `failing`, and INFO commandstats counts `pings` refused PINGs.
 fn counting(errors: u64, pings: u64) -> Cluster {
     let counts = format!("calls=7,usec=9,usec_per_call=1.29,rejected_calls={pings},failed_calls=0");
     failing(errors).info("m1", "cmdstat_ping", &counts)
 }
 
-/// The result of the second of two polls. The exporter has sent so many commands between them.
+/// The result of the second of two polls. The exporter has sent `own_commands` commands between them.
 fn poll_twice(before: &Cluster, after: &Cluster, own_commands: u64) -> CheckedPoll {
     let mut analyzer = Analyzer::new();
     analyzer.poll(before);
+
     let mut replies = after.clone().later(Duration::from_secs(5)).replies();
-    replies.iter_mut().for_each(|replies| replies.exporter_commands = own_commands);
+    for node in &mut replies {
+        node.exporter_commands = own_commands;
+    }
+
     analyzer.replies(&replies)
 }
 
@@ -33,6 +37,7 @@ fn refused(before: &Cluster, after: &Cluster) -> String {
     if checked.is_clear("commands_refused") {
         return String::new();
     }
+
     evidence(checked.finding("commands_refused"), "refused")
 }
 
@@ -49,9 +54,11 @@ fn pings_that_get_another_error_are_not_subtracted() {
         let cluster = cluster.info("m1", "errorstat_NOAUTH", &format!("count={errors}"));
         cluster.info("m1", &format!("cmdstat_{command}"), &format!("calls=0,rejected_calls={calls}"))
     };
+
     let before = other(counting(100, 50), 5, "set", 0);
     assert_eq!(refused(&before, &other(counting(102, 62), 15, "set", 0)), "");
     assert_eq!(refused(&before, &other(counting(107, 62), 15, "set", 5)), "MISCONF: 1.0/s");
+
     let denied = other(counting(102, 62), 18, "cluster|links", 3);
     assert_eq!(refused(&before, &denied), "", "a command of a monitoring tool");
 }
@@ -59,11 +66,14 @@ fn pings_that_get_another_error_are_not_subtracted() {
 #[test]
 fn is_unknown_while_a_primary_counts_no_errors() {
     let disabled = |name| Cluster::healthy(3, 1).info(name, "errorstat_ERRORSTATS_DISABLED", "count=1");
+
     let checked = poll_twice(&disabled("m2"), &disabled("m2"), 7);
     assert!(
         checked.unknown("commands_refused").contains("10.0.0.2:6379 has replied with too many error codes")
     );
+
     assert!(poll_twice(&disabled("r2"), &disabled("r2"), 7).is_clear("commands_refused"));
+
     let refusing = disabled("m2").info("m1", "errorstat_OOM", "count=10");
     assert_eq!(refused(&disabled("m2"), &refusing), "OOM: 2.0/s");
 }

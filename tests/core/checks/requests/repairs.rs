@@ -22,9 +22,11 @@ fn count_requests_around(burst: &[Each], polls: usize) -> [f64; 2] {
     traffic.poll_shards(&USUAL, &USUAL, 10);
     let mut results = traffic.poll_shards(&usual_and(burst), &USUAL, polls);
     results.extend(traffic.poll_shards(&USUAL, &USUAL, 15));
+
     for (poll, checked) in results.iter().enumerate() {
         assert_eq!(checked.firing(), [""; 0], "poll {poll}");
     }
+
     let all = samples(&std::sync::Arc::new(results.pop().unwrap().0));
     ["requests_total", "requests_failed_total"].map(|name| {
         let name = format!("rediscluster_node_{name}");
@@ -36,6 +38,7 @@ fn count_requests_around(burst: &[Each], polls: usize) -> [f64; 2] {
 fn copied_keys_are_no_requests_and_raise_no_finding() {
     let usual = count_requests_around(&[], 24);
     assert!(usual[0] > 0.0);
+
     for burst in [&SAVE[..], &RESTORE, &REFUSED] {
         assert_eq!(count_requests_around(burst, 24), usual);
     }

@@ -6,7 +6,7 @@ use crate::checks::timeline::Timeline;
 use crate::common::scenario::CheckedPoll;
 use crate::common::simulated_cluster::Cluster;
 
-/// Something that clients do, so many times per second.
+/// Something that clients do. The number is its rate per second.
 #[derive(Clone, Copy)]
 pub(in crate::checks) enum Each {
     /// A command that succeeds.
@@ -28,7 +28,7 @@ pub(in crate::checks) struct Traffic {
     pub(in crate::checks) cluster: Cluster,
     /// The node that gets the requests.
     pub(in crate::checks) node: &'static str,
-    /// By node, field of INFO and key in that field.
+    /// The value of each counter, by node, field of INFO and key in that field.
     counts: BTreeMap<(&'static str, String, &'static str), f64>,
 }
 
@@ -44,8 +44,11 @@ impl Traffic {
     pub(in crate::checks) fn with_past(past: &[(&'static str, &[Each], usize)]) -> Self {
         let cluster = Cluster::healthy(3, 1).info("m1", "connected_clients", "50");
         let mut traffic = Self { timeline: Timeline::new(), cluster, node: "m1", counts: BTreeMap::new() };
+
         for (node, load, polls) in past {
-            (0..*polls).for_each(|_| traffic.count_on(node, load));
+            for _ in 0..*polls {
+                traffic.count_on(node, load);
+            }
         }
         traffic
     }
@@ -79,17 +82,23 @@ impl Traffic {
     /// Gives another node this load, too, until the next poll.
     pub(in crate::checks) fn count_on(&mut self, node: &'static str, load: &[Each]) {
         let usual = std::mem::replace(&mut self.node, node);
-        load.iter().for_each(|each| self.count(*each));
+        for each in load {
+            self.count(*each);
+        }
         self.node = usual;
     }
 
     /// Polls so many times, five seconds apart, and returns the last result.
     pub(in crate::checks) fn poll(&mut self, load: &[Each], polls: usize) -> CheckedPoll {
-        load.iter().for_each(|each| self.count(*each));
+        for each in load {
+            self.count(*each);
+        }
+
         let mut fields: BTreeMap<(&str, &str), Vec<String>> = BTreeMap::new();
         for ((node, field, key), count) in &self.counts {
             fields.entry((node, field)).or_default().push(format!("{key}{count:.0}"));
         }
+
         let mut cluster = self.cluster.clone();
         for name in cluster.names() {
             cluster = cluster.info(&name, "cmdstat_info", "calls=1,rejected_calls=0,failed_calls=0");
@@ -98,24 +107,28 @@ impl Traffic {
         for ((node, field), values) in fields {
             cluster = cluster.info(node, field, &values.join(","));
         }
+
         let checked = self.timeline.poll(&cluster, 1);
         if polls > 1 { self.poll(load, polls - 1) } else { checked }
     }
 
     fn count(&mut self, each: Each) {
-        let (command, code, rate, keys) = match each {
+        // The three shares say whether a command counts as a call, as a failed call and as a rejected call.
+        let (command, code, rate, shares) = match each {
             Each::Ok(command, rate) => (command, "", rate, [1.0, 0.0, 0.0]),
             Each::Failed(command, code, rate) => (command, code, rate, [1.0, 1.0, 0.0]),
             Each::Rejected(command, code, rate) => (command, code, rate, [0.0, 0.0, 1.0]),
             Each::Unknown(rate) => ("", "ERR", rate, [0.0; 3]),
             Each::Counter(field, rate) => return self.add(field, "", rate),
         };
-        self.add("total_commands_processed", "", keys[0] * rate);
+
+        self.add("total_commands_processed", "", shares[0] * rate);
         if !command.is_empty() {
-            for (key, share) in ["calls=", "failed_calls=", "rejected_calls="].into_iter().zip(keys) {
+            for (key, share) in ["calls=", "failed_calls=", "rejected_calls="].into_iter().zip(shares) {
                 self.add(&format!("cmdstat_{command}"), key, share * rate);
             }
         }
+
         if !code.is_empty() {
             self.add(&format!("errorstat_{code}"), "count=", rate);
             self.add("total_error_replies", "", rate);
