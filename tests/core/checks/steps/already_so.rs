@@ -36,11 +36,15 @@ fn defragmentation_is_turned_on_and_off_only_where_it_is_off() {
     const CODE: &str = "fragmentation_high";
     let on_and_off = ["10.0.0.1 activedefrag yes", "10.0.0.1 activedefrag no"];
     assert_eq!(list_changes(&analyze(&fragmented()), CODE), on_and_off);
+
     let running = analyze(&fragmented().info("m1", "active_defrag_running", "5"));
-    assert!(list_changes(&running, CODE).is_empty() && has_step(&running, CODE, "already runs"));
+    assert!(list_changes(&running, CODE).is_empty());
+    assert!(has_step(&running, CODE, "already runs"));
 
     let on = fragmented().setting("m1", "activedefrag", "yes");
     assert_eq!(analyze(&on).finding(CODE).situation, "needs_restart");
+
+    // The setting, its high value, and the value that the step sets.
     for (threshold, high, lowered) in [
         ("active-defrag-ignore-bytes", "1073741824", "33554432"),
         ("active-defrag-threshold-lower", "500", "10"),
@@ -67,10 +71,17 @@ fn change_that_info_shows_is_not_repeated_until_the_settings_are_read_again() {
 fn limit_of_bus_links_is_neither_set_again_nor_raised() {
     const CODE: &str = "memory_exhaustion";
     let full = healthy().info("m1", "used_memory", "950000000").info("m1", "mem_cluster_links", "400000000");
+
     for limit in ["20000000", "5000000"] {
-        let set = |cluster: Cluster, name: &&str| cluster.setting(name, "cluster-link-sendbuf-limit", limit);
-        let checked = analyze(&["m1", "r1"].iter().fold(full.clone(), set));
-        assert!(list_changes(&checked, CODE).is_empty() && has_step(&checked, CODE, "already"));
+        let mut limited = full.clone();
+        for name in ["m1", "r1"] {
+            limited = limited.setting(name, "cluster-link-sendbuf-limit", limit);
+        }
+
+        let checked = analyze(&limited);
+
+        assert!(list_changes(&checked, CODE).is_empty());
+        assert!(has_step(&checked, CODE, "already"));
     }
 }
 
@@ -81,18 +92,23 @@ fn smallest_backlog_is_not_lowered() {
     assert_eq!(analyze(&full).finding("memory_exhaustion").situation, "replica_buffers");
 }
 
-fn with_backlog(cluster: Cluster, bytes: u64) -> Cluster {
-    ["m1", "r1"].iter().fold(cluster, |cluster, name| {
-        let size = bytes.to_string();
-        cluster.setting(name, "repl-backlog-size", &size).info(name, "repl_backlog_size", &size)
-    })
+fn with_backlog(mut cluster: Cluster, bytes: u64) -> Cluster {
+    let size = bytes.to_string();
+    for name in ["m1", "r1"] {
+        cluster = cluster.setting(name, "repl-backlog-size", &size).info(name, "repl_backlog_size", &size);
+    }
+    cluster
 }
 
 /// The situation of a check after twelve polls of this cluster.
 fn find_situation(code: &str, cluster: impl Fn(u64) -> Cluster) -> &'static str {
     let mut analyzer = Analyzer::new();
-    let polls = (1..=12).map(|n| analyzer.poll(&cluster(n).later(POLL * n as u32)));
-    polls.last().unwrap().finding(code).situation
+    let mut last = None;
+    for n in 1..=12 {
+        last = Some(analyzer.poll(&cluster(n).later(POLL * n as u32)));
+    }
+
+    last.unwrap().finding(code).situation
 }
 
 /// The nth poll of a replica that catches up with 1 MB/s, from this lag.
@@ -105,13 +121,13 @@ fn buffers_are_enlarged_once_and_only_for_a_replica_that_catches_up() {
     const CODE: &str = "replication_lag_critical";
     let lagging = |n| catching_up(150_000_000, n);
     assert_eq!(find_situation(CODE, lagging), "buffers_too_small");
+
     let enlarged = |n| if n < 5 { lagging(n) } else { with_backlog(lagging(n), 20_000_000) };
     assert_eq!(find_situation(CODE, enlarged), "replica_catches_up");
-    assert_eq!(
-        find_situation(CODE, |n| catching_up(100_000_000, n)),
-        "replica_catches_up",
-        "the buffer holds it"
-    );
+
+    let within_buffer = |n| catching_up(100_000_000, n);
+    assert_eq!(find_situation(CODE, within_buffer), "replica_catches_up", "the buffer holds it");
+
     let growing = |n| catching_up(100_000_000 + n * 8_000_000, n);
     assert_eq!(find_situation(CODE, growing), "link_is_too_slow");
 }
@@ -120,13 +136,11 @@ fn buffers_are_enlarged_once_and_only_for_a_replica_that_catches_up() {
 fn buffers_are_enlarged_once_for_repeated_full_syncs() {
     let cut_off = |n: u64| {
         let count = n.min(4).to_string();
-        healthy().info("m1", "sync_full", &count).info(
-            "m1",
-            "client_output_buffer_limit_disconnections",
-            &count,
-        )
+        let cluster = healthy().info("m1", "sync_full", &count);
+        cluster.info("m1", "client_output_buffer_limit_disconnections", &count)
     };
     assert_eq!(find_situation("resync_loop", cut_off), "buffers_too_small");
+
     let larger = "normal 0 0 0 slave 536870912 536870912 60 pubsub 33554432 8388608 60";
     let enlarged =
         |n| if n < 6 { cut_off(n) } else { cut_off(n).setting("m1", "client-output-buffer-limit", larger) };
@@ -136,6 +150,7 @@ fn buffers_are_enlarged_once_for_repeated_full_syncs() {
 #[test]
 fn larger_soft_limit_does_not_lower_the_hard_limit() {
     let checked = analyze_second(&catching_up(80_000_000, 0), &catching_up(80_000_000, 1).later(POLL));
+
     let changes = list_changes(&checked, "replication_lag_critical");
     let limit = changes.iter().find(|line| line.contains("client-output-buffer-limit")).unwrap();
     assert!(limit.contains("'replica 268435456 2"), "{limit}");
@@ -143,8 +158,13 @@ fn larger_soft_limit_does_not_lower_the_hard_limit() {
 
 #[test]
 fn no_step_runs_monitor() {
+    let mut judged_commands = 0;
     for check in redis_cluster_exporter::checks::CHECKS {
-        let mut commands = check.runbook.lines().filter(|line| line.starts_with("   $ "));
-        assert!(!commands.any(|line| line.contains("MONITOR")), "{}", check.code);
+        for command in check.runbook.lines().filter(|line| line.starts_with("   $ ")) {
+            assert!(!command.contains("MONITOR"), "{}", check.code);
+            judged_commands += 1;
+        }
     }
+
+    assert!(judged_commands > 0);
 }

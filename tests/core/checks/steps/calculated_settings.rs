@@ -28,7 +28,11 @@ fn written(cluster: &Cluster, bytes_per_second: u64) -> CheckedPoll {
         let offset = 1_000_000 + n * bytes_per_second * POLL.as_secs();
         cluster.clone().offset("m1", offset).offset("r1", offset).later(POLL * n as u32)
     };
-    (0..6).map(|n| watch.poll(&poll(n))).last().unwrap()
+
+    for n in 0..5 {
+        watch.poll(&poll(n));
+    }
+    watch.poll(&poll(5))
 }
 
 #[test]
@@ -46,20 +50,26 @@ fn larger_backlog_is_recommended_for_the_whole_shard() {
 
 #[test]
 fn backlog_counts_towards_maxmemory() {
-    let full = ["m1", "r1"].iter().fold(healthy(), |cluster, name| {
-        cluster.setting(name, "maxmemory", "210000000").info(name, "maxmemory", "210000000")
-    });
+    let mut full = healthy();
+    for name in ["m1", "r1"] {
+        full = full.setting(name, "maxmemory", "210000000").info(name, "maxmemory", "210000000");
+    }
     let full = full.info("m1", "maxmemory_policy", "allkeys-lru");
+
     let commands = commands(&written(&full, 100_000), "config_risky");
+
     assert_eq!(
         commands[..2],
         ["4 CONFIG SET maxmemory 222298112", "4 CONFIG SET repl-backlog-size 12582912"],
         "{commands:?}"
     );
-    let crowded = ["m1", "r1"]
-        .iter()
-        .fold(full.clone(), |cluster, name| cluster.info(name, "total_system_memory", "270000000"));
+
+    let mut crowded = full;
+    for name in ["m1", "r1"] {
+        crowded = crowded.info(name, "total_system_memory", "270000000");
+    }
     assert!(written(&crowded, 100_000).is_clear("config_risky"), "the host has no memory for it");
+
     assert!(
         written(&healthy(), 4_000_000).is_clear("config_risky"),
         "a full sync sends less than the backlog"
@@ -73,6 +83,7 @@ fn backlog_that_fills_the_memory_is_lowered() {
     let full =
         full.setting("m1", "repl-backlog-size", "400000000").setting("r1", "repl-backlog-size", "400000000");
     let full = full.info("m1", "repl_backlog_size", "400000000").info("r1", "repl_backlog_size", "400000000");
+
     let lowered = ["4 CONFIG SET repl-backlog-size 1048576", "1 CONFIG SET repl-backlog-size 1048576"];
     assert_eq!(commands(&analyze(&full), "memory_exhaustion")[..2], lowered);
 }
@@ -84,10 +95,13 @@ fn maxmemory_is_raised_as_far_as_the_host_allows() {
             healthy().info("m1", "used_memory", "900000000").info("m1", "used_memory_rss", "900000000");
         analyze(&cluster.info("m1", "total_system_memory", total))
     };
+
     let raised = commands(&full("25000000000"), "memory_exhaustion");
     assert_eq!(raised[..2], ["4 CONFIG SET maxmemory 1349979792", "1 CONFIG SET maxmemory 1349979792"]);
+
     let little = commands(&full("1300000000"), "memory_exhaustion");
     assert_eq!(little[1], "1 CONFIG SET maxmemory 1140000000");
+
     let none = commands(&full("1130000000"), "memory_exhaustion");
     assert!(!none.concat().contains("maxmemory"), "{none:?}");
 }
@@ -97,13 +111,16 @@ fn differing_settings_get_the_value_of_the_primary_or_of_most_nodes() {
     let drift =
         healthy().setting("m2", "maxmemory-policy", "allkeys-lru").setting("m1", "maxmemory", "2000000000");
     let drift = drift.info("m2", "maxmemory_policy", "allkeys-lru");
+
     assert_eq!(
         commands(&analyze(&drift), "config_drift")[..2],
         ["4 CONFIG SET maxmemory 2000000000", "2 CONFIG SET maxmemory-policy noeviction"]
     );
-    let half = ["m1", "r1", "r2"]
-        .iter()
-        .fold(healthy(), |cluster, name| cluster.setting(name, "repl-timeout", "10"));
+
+    let mut half = healthy();
+    for name in ["m1", "r1", "r2"] {
+        half = half.setting(name, "repl-timeout", "10");
+    }
     assert!(commands(&analyze(&half), "config_drift")[0].ends_with("CONFIG SET repl-timeout VALUE"));
 }
 
@@ -112,13 +129,16 @@ fn each_change_of_a_setting_has_its_own_caution() {
     let list_comments = |cluster: Cluster| {
         let PollResult { check_results, view, .. } = analyze(&cluster).0;
         let drift = check_results.iter().find(|it| it.check.code == "config_drift").unwrap();
+
         let first = find_steps(drift, &drift.state.findings()[0], &view).remove(0);
         assert!(!first.text.contains("VALUE"), "{}", first.text);
         Vec::from_iter(first.commands.into_iter().map(|command| command.comment))
     };
+
     let timeout = healthy().setting("m1", "repl-timeout", "10");
     let lower = timeout.clone().setting("m1", "maxmemory", "900000000");
     assert_eq!(list_comments(lower), ["Caution: a lower maxmemory evicts keys or refuses writes", ""]);
+
     let half = timeout.setting("r1", "repl-timeout", "10").setting("r2", "repl-timeout", "10");
     assert_eq!(list_comments(half), ["put the right value in place of VALUE"; 3]);
 }
@@ -131,35 +151,48 @@ fn memory_of_scripts_is_no_fragmentation() {
         let cluster = cluster.info("m1", "rss_overhead_bytes", counted);
         analyze(&cluster.info("m1", "used_memory_vm_total", scripts))
     };
+
     let outside = node("170000000", "300000000");
-    assert!(outside.is_clear("fragmentation_high") && outside.is_clear("fragmentation_elevated"));
+    assert!(outside.is_clear("fragmentation_high"));
+    assert!(outside.is_clear("fragmentation_elevated"));
+
     let commands = commands(&outside, "lua_memory_high");
     assert_eq!(commands[0], "1 SCRIPT FLUSH ASYNC");
+
     assert_eq!(node("170000000", "0").findings("fragmentation_high").len(), 1, "used_memory contains them");
 }
 
-/// Polls in which m1 sends full syncs and is written this many bytes in each; `change` changes the cluster.
+/// Polls a cluster in which `m1` sends one full sync and is written `bytes` bytes in each poll. `change` gets the cluster and
+/// the number of the poll.
 fn with_full_syncs(bytes: u64, change: impl Fn(Cluster, u64) -> Cluster) -> CheckedPoll {
     let mut watch = Analyzer::new();
     let poll = |n: u64| {
         let cluster = healthy().offset("m1", 1_000_000 + n * bytes).info("m1", "sync_full", &n.to_string());
         change(cluster, n).later(POLL * n as u32)
     };
-    (1..8).map(|n| watch.poll(&poll(n))).last().unwrap()
+
+    for n in 1..7 {
+        watch.poll(&poll(n));
+    }
+    watch.poll(&poll(7))
 }
 
 #[test]
 fn restarts_with_failovers_between_them_are_no_loop() {
     for has_failovers in [true, false] {
-        let (mut watch, mut is_loop) = (Analyzer::new(), false);
+        let mut watch = Analyzer::new();
+        let mut is_loop = false;
+
         for n in 0..6 {
             let restarted =
                 healthy().info("r1", "run_id", &n.to_string()).info("m1", "sync_full", &n.to_string());
             let between = if has_failovers { restarted.clone().promote("r1") } else { restarted.clone() };
             for (poll, cluster) in (4 * n..).zip([&restarted, &between, &restarted, &restarted]) {
-                is_loop |= watch.poll(&cluster.clone().later(POLL * poll)).firing().contains(&"resync_loop");
+                let checked = watch.poll(&cluster.clone().later(POLL * poll));
+                is_loop |= checked.firing().contains(&"resync_loop");
             }
         }
+
         assert_eq!(is_loop, !has_failovers);
     }
 }
@@ -167,11 +200,15 @@ fn restarts_with_failovers_between_them_are_no_loop() {
 #[test]
 fn replica_that_never_loads_the_data_is_repaired_on_its_host() {
     let cannot_write = |cluster: Cluster, n: u64| cluster.link("r1", Link::Down { seconds: n * 5 + 30 });
+
     for bytes in [0, 20_000_000] {
         let checked = with_full_syncs(bytes, cannot_write);
+
         let texts: Vec<String> = steps(&checked, "resync_loop").into_iter().map(|step| step.text).collect();
-        assert!(texts[0].contains("log of `10.0.0.4:6379`") && texts[2].contains("free space"), "{texts:#?}");
+        assert!(texts[0].contains("log of `10.0.0.4:6379`"), "{texts:#?}");
+        assert!(texts[2].contains("free space"), "{texts:#?}");
     }
+
     let cut_off = |cluster: Cluster, n: u64| {
         cannot_write(cluster, n).info("m1", "client_output_buffer_limit_disconnections", &n.to_string())
     };
@@ -183,6 +220,7 @@ fn replica_that_never_loads_the_data_is_repaired_on_its_host() {
 fn link_that_breaks_for_longer_than_the_backlog_needs_a_larger_one() {
     let commands = commands(&with_full_syncs(500_000, |cluster, _| cluster), "resync_loop");
     assert_eq!(commands[0], "timeout 10 4 CONFIG SET repl-backlog-size 12582912");
+
     let idle = with_full_syncs(0, |cluster, _| cluster);
     assert!(steps(&idle, "resync_loop")[0].text.contains("why the links break"));
 }
@@ -193,6 +231,7 @@ fn replica_that_blocks_in_its_full_sync_stays_without_a_link() {
         let line = format!("ip=10.0.0.4,port=6379,state=online,offset={offset},lag=3");
         analyze(&healthy().hang("r1").info("m1", "slave0", &line))
     };
+
     assert_eq!(blocked(0).findings("replica_link_down").len(), 1);
     assert!(blocked(1_000_000).is_clear("replica_link_down"), "it has received all data before");
 }
@@ -200,13 +239,12 @@ fn replica_that_blocks_in_its_full_sync_stays_without_a_link() {
 #[test]
 fn rejected_login_of_a_replica_is_repaired_by_its_password() {
     let poll = |errors: &str| {
-        healthy().link("r1", Link::Down { seconds: 30 }).info(
-            "m1",
-            "errorstat_NOAUTH",
-            &format!("count={errors}"),
-        )
+        let unlinked = healthy().link("r1", Link::Down { seconds: 30 });
+        unlinked.info("m1", "errorstat_NOAUTH", &format!("count={errors}"))
     };
+
     let refused = analyze_second(&poll("10"), &poll("25").later(POLL));
+
     refused.assert_steps(
         "replica_link_down",
         &["Set `masterauth` on `10.0.0.4:6379` to the password of `10.0.0.1:6379`"],
@@ -226,27 +264,30 @@ fn repeated_full_syncs_do_not_hide_that_the_primary_is_empty() {
         let cluster = cluster.info("m1", "cmdstat_flushall", "calls=1,usec=9");
         cluster.link("r1", Link::Down { seconds: n * 5 + 30 }).info("m1", "db0", "keys=0,expires=0,avg_ttl=0")
     };
+
     let PollResult { check_results, view, .. } = with_full_syncs(0, empty).0;
     let causes = Causes::new(&check_results, &view);
+
     let find_cause = |code: &str| {
         let found = check_results.iter().find(|result| result.check.code == code).unwrap();
         causes.find(found, &found.state.findings()[0]).map(|cause| cause.check.code)
     };
-    assert_eq!(
-        (find_cause("replica_link_down"), find_cause("resync_loop")),
-        (None, Some("replica_link_down"))
-    );
+
+    assert_eq!(find_cause("replica_link_down"), None);
+    assert_eq!(find_cause("resync_loop"), Some("replica_link_down"));
 }
 
 #[test]
 fn value_of_other_nodes_has_no_command_if_it_would_stop_writes() {
-    let strict = ["m1", "r1", "m2", "r2", "r3"]
-        .iter()
-        .fold(healthy(), |it, name| it.setting(name, "min-replicas-to-write", "2"));
+    let mut strict = healthy();
+    for name in ["m1", "r1", "m2", "r2", "r3"] {
+        strict = strict.setting(name, "min-replicas-to-write", "2");
+    }
     let too_small = healthy().setting("m1", "maxmemory", "1000");
 
     for cluster in [strict.setting("m3", "min-replicas-to-write", "1"), too_small] {
         let checked = analyze(&cluster);
+
         checked.assert_steps("config_drift", &["Leave "]);
         assert!(checked.finding("config_drift").summary.contains(" would "));
     }
@@ -262,13 +303,12 @@ fn maxmemory_is_recommended_only_if_the_host_has_room() {
                 cluster.info(name, "used_memory", "1000000000").info(name, "used_memory_rss", "1000000000");
             cluster = cluster.info(name, "total_system_memory", host);
         }
+
         let checked = written(&cluster, 0);
 
-        assert_eq!(commands(&checked, "config_risky").concat().contains("SET maxmemory"), has_room, "{host}");
-        assert_eq!(
-            steps(&checked, "config_risky")[0].text.starts_with("Give the hosts"),
-            !has_room,
-            "{host}"
-        );
+        let sets_maxmemory = commands(&checked, "config_risky").concat().contains("SET maxmemory");
+        assert_eq!(sets_maxmemory, has_room, "{host}");
+        let asks_for_memory = steps(&checked, "config_risky")[0].text.starts_with("Give the hosts");
+        assert_eq!(asks_for_memory, !has_room, "{host}");
     }
 }

@@ -40,7 +40,8 @@ fn every_consequence_of_a_split_brain_points_to_it_in_every_form() {
         assert!(findings[1..].iter().all(|finding| finding["cause"] == "split_brain"), "{findings:#?}");
         for (report, target) in [(text, "split_brain."), (page, "<a href=\"#check-split_brain\">")] {
             let pointers = Vec::from_iter(report.split("First follow the steps of ").skip(1));
-            assert!(pointers.len() > 2 && pointers.iter().all(|rest| rest.starts_with(target)), "{report}");
+            assert!(pointers.len() > 2, "{report}");
+            assert!(pointers.iter().all(|rest| rest.starts_with(target)), "{report}");
             assert!(!report.contains("NEW_HOST"), "{report}");
         }
     }

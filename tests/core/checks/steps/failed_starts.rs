@@ -3,7 +3,7 @@
 use crate::checks::polls::healthy;
 use crate::checks::timeline::{Timeline, failed};
 
-/// The step that starts the first replica, which is down after so many restarts.
+/// The step that starts the first replica, which is down after it has restarted `restarts` times.
 fn find_start_after(restarts: usize) -> String {
     let mut timeline = Timeline::new();
     timeline.poll(&healthy(), 2);

@@ -15,10 +15,11 @@ use shard::{EVENTS, Event, Shard, State};
 const STATES: [State; 5] = [State::Works, State::Stopped, State::Silent, State::CutOff, State::JustReturned];
 const OTHER_STATES: [State; 4] = [State::Works, State::Works, State::Stopped, State::Silent];
 
-/// Returns the first refusal in a list.
-fn follow(steps: &[MarkedStep], mut shard: Shard) -> Option<String> {
-    // The shard if the hosts are dead that a step asks about.
+/// Follows a list of steps, and returns its first refusal. Adds the number of calls that it has decided to `decided_calls`.
+fn follow(steps: &[MarkedStep], mut shard: Shard, decided_calls: &mut usize) -> Option<String> {
+    // The state of the shard if the hosts that a step asks about are dead.
     let mut if_dead = shard.clone();
+
     for step in steps {
         let is_choice = step.step.commands.iter().all(|command| command.line.is_empty());
         if step.action.is_none() && step.calls.is_empty() && is_choice {
@@ -37,9 +38,12 @@ fn follow(steps: &[MarkedStep], mut shard: Shard) -> Option<String> {
                 Operation::Promote(_) if is_choice => if_dead.clone(),
                 _ => shard.clone(),
             };
+
+            *decided_calls += 1;
             if let Err(reason) = decide(operation, &state.poll(false).view) {
                 return Some(format!("{}: {reason}", step.step.text));
             }
+
             if !is_choice {
                 shard.run(operation);
                 if_dead.run(operation);
@@ -54,11 +58,18 @@ fn follow(steps: &[MarkedStep], mut shard: Shard) -> Option<String> {
     None
 }
 
-fn list_refusals(shard: &Shard, has_history: bool) -> Vec<String> {
+/// What has happened when all lists of a shard were followed.
+struct Outcome {
+    refusals: Vec<String>,
+    decided_calls: usize,
+}
+
+fn follow_all_lists(shard: &Shard, has_history: bool) -> Outcome {
     let result = shard.poll(has_history);
     let causes = Causes::new(&result.check_results, &result.view);
 
     let mut refusals = Vec::new();
+    let mut decided_calls = 0;
     for check_result in &result.check_results {
         for finding in check_result.state.findings() {
             if causes.find_replacement(check_result, finding).is_some() {
@@ -67,14 +78,24 @@ fn list_refusals(shard: &Shard, has_history: bool) -> Vec<String> {
 
             let name = format!("{} {}", check_result.check.code, finding.situation);
             let steps = find_marked_steps(check_result, finding, &result.view);
-            refusals.extend(follow(&steps, shard.clone()).map(|text| format!("{name}: {text}")));
+            let refusal = follow(&steps, shard.clone(), &mut decided_calls);
+            refusals.extend(refusal.map(|text| format!("{name}: {text}")));
 
             let Some(last_resort) = find_last_resort(check_result, finding, &result.view) else { continue };
-            let refusal = follow(&last_resort.steps, shard.clone());
+            let refusal = follow(&last_resort.steps, shard.clone(), &mut decided_calls);
             refusals.extend(refusal.map(|text| format!("last resort of {name}: {text}")));
         }
     }
-    refusals
+
+    Outcome { refusals, decided_calls }
+}
+
+/// Keeps the property below from passing only because no list has a call.
+#[test]
+fn lists_for_a_stopped_primary_have_calls_to_decide() {
+    let shard = Shard::new(Event::Nothing, [State::Stopped, State::Works, State::Works, State::Works]);
+
+    assert!(follow_all_lists(&shard, false).decided_calls > 0);
 }
 
 proptest! {
@@ -91,6 +112,6 @@ proptest! {
         prop_assume!(event != Event::SuccessorLostItsSlots || primary != State::CutOff);
         let shard = Shard::new(event, [primary, first, second, other]);
 
-        prop_assert_eq!(list_refusals(&shard, has_history), [""; 0]);
+        prop_assert_eq!(follow_all_lists(&shard, has_history).refusals, [""; 0]);
     }
 }

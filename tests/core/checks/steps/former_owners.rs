@@ -41,7 +41,8 @@ fn successor_that_hides_its_keys_gets_its_slots_while_the_former_owner_is_away()
     let checked = analyze(&cluster.unassign(0..=1999));
 
     let lines = commands(&checked, CHECK);
-    assert!(lines.len() == 1 && lines[0].contains("repair assign 0-1999"), "{lines:#?}");
+    assert_eq!(lines.len(), 1, "{lines:#?}");
+    assert!(lines[0].contains("repair assign 0-1999"), "{lines:#?}");
 }
 
 #[test]

@@ -25,7 +25,7 @@ enum Primary {
 enum Replica {
     Current,
     Stale,
-    /// It has loaded an AOF, so it has no offset.
+    /// The replica has loaded an AOF, so it has no offset.
     Restarted,
     Stopped,
     CutOff,
@@ -48,12 +48,10 @@ fn generate_copy() -> impl Strategy<Value = Copy> {
     let flaw = prop::sample::select(
         &[Flaw::None, Flaw::None, Flaw::None, Flaw::Evicts, Flaw::Refuses, Flaw::CannotSave][..],
     );
-    (
-        state,
-        flaw,
-        prop::sample::select(&[0, 50, 900, 1000, 3000][..]),
-        prop::sample::select(&[500, 900, 901][..]),
-    )
+    let keys = prop::sample::select(&[0, 50, 900, 1000, 3000][..]);
+    let offset = prop::sample::select(&[500, 900, 901][..]);
+
+    (state, flaw, keys, offset)
 }
 
 fn add_replica(cluster: Cluster, name: &str, (state, flaw, keys, offset): Copy, has_link: bool) -> Cluster {
@@ -64,6 +62,7 @@ fn add_replica(cluster: Cluster, name: &str, (state, flaw, keys, offset): Copy, 
         Flaw::Refuses => cluster.info(name, "maxmemory", "1000").info(name, "maxmemory_policy", "noeviction"),
         Flaw::CannotSave => cluster.info(name, "rdb_last_bgsave_status", "err"),
     };
+
     match state {
         Replica::Current if has_link => cluster,
         Replica::Current => cluster.link(name, Link::Down { seconds: 20 }),
@@ -80,9 +79,11 @@ fn add_replica(cluster: Cluster, name: &str, (state, flaw, keys, offset): Copy, 
 
 fn build_cluster(primary: Primary, copies: [Copy; 3]) -> Cluster {
     let mut cluster = with_keys(Cluster::healthy(3, 3), &["m1"], 1000).offset("m1", 1000);
+    let has_links = matches!(primary, Primary::Works | Primary::Migrates);
     for (name, copy) in REPLICAS.into_iter().zip(copies) {
-        cluster = add_replica(cluster, name, copy, matches!(primary, Primary::Works | Primary::Migrates));
+        cluster = add_replica(cluster, name, copy, has_links);
     }
+
     match primary {
         Primary::Works => cluster,
         Primary::Migrates => cluster.open_slot(7, "m1", "m2"),
@@ -91,6 +92,18 @@ fn build_cluster(primary: Primary, copies: [Copy; 3]) -> Cluster {
         Primary::Emptied => with_keys(cluster, &["m1"], 0).info("m1", "master_replid", &"f".repeat(40)),
         Primary::Replaced => cluster.replace("m1", "new"),
     }
+}
+
+/// Keeps the property below from passing only because no handover is proposed.
+#[test]
+fn healthy_shard_has_a_handover_to_decide() {
+    let cluster = build_cluster(Primary::Works, [(Replica::Current, Flaw::None, 1000, 1000); 3]);
+    let result = Analyzer::new().analyze_without_replays(&cluster.replies());
+    let owner = result.view.index_of(cluster.id("m1")).unwrap();
+
+    let handovers = StopSimulation::new(&result).stop(&[owner]).handovers;
+
+    assert_eq!(handovers.len(), 1);
 }
 
 proptest! {
@@ -103,8 +116,10 @@ proptest! {
         copies in [generate_copy(), generate_copy(), generate_copy()],
     ) {
         let cluster = build_cluster(primary, copies);
+
         let result = Analyzer::new().analyze_without_replays(&cluster.replies());
         let owner = result.view.index_of(cluster.id("m1")).unwrap();
+
         for handover in StopSimulation::new(&result).stop(&[owner]).handovers {
             let replica = result.view.member_by_label(&handover.to).unwrap();
             let decision = promote::decide(&result.view, replica.id, &Request::PLAIN);

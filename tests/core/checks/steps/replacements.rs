@@ -4,25 +4,28 @@ use redis_cluster_exporter::commands::CommandId;
 use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
 use redis_cluster_exporter::model::service::Service;
 
-use crate::checks::polls::healthy;
+use crate::checks::polls::{healthy, on_all};
 use crate::checks::timeline::failed;
 use crate::common::scenario::{Analyzer, analyze, commands};
 use crate::common::simulated_cluster::Cluster;
 
 fn without_config(cluster: Cluster) -> Cluster {
     let error = "ERR unknown command 'CONFIG', with args beginning with: 'GET'";
-    cluster.names().iter().fold(cluster, |cluster, name| cluster.refuse(name, CommandId::ConfigGet, error))
+    on_all(cluster, |cluster, name| cluster.refuse(name, CommandId::ConfigGet, error))
 }
 
 #[test]
 fn outage_of_a_managed_service_is_left_to_the_provider_and_is_no_test_failover() {
     let lose = |cluster: Cluster, name| cluster.kill(name).seen_by_all(name, FailureFlag::Pfail);
-    for (cluster, code) in
-        [(lose(lose(healthy(), "m1"), "m2"), "quorum_lost"), (failed(healthy(), "m1"), "slots_uncovered")]
-    {
+    let outages =
+        [(lose(lose(healthy(), "m1"), "m2"), "quorum_lost"), (failed(healthy(), "m1"), "slots_uncovered")];
+
+    for (cluster, code) in outages {
         let mut analyzer = Analyzer::new();
         analyzer.setup.service.service = Service::find("elasticache");
+
         let checked = analyzer.poll(&cluster);
+
         checked.assert_steps(code, &["AWS repairs the nodes."]);
         assert!(commands(&checked, code).is_empty());
     }
@@ -32,10 +35,12 @@ fn outage_of_a_managed_service_is_left_to_the_provider_and_is_no_test_failover()
 fn setting_of_a_server_without_config_is_changed_in_its_file() {
     for (field, value) in [("maxmemory", "2147483648"), ("maxmemory_policy", "allkeys-lru")] {
         let checked = analyze(&without_config(healthy().info("r1", field, value)));
+
         let steps = checked.shown_steps("config_drift").concat();
         assert!(steps.contains(&format!("Write `{} ", field.replace('_', "-"))), "{steps}");
         let lines = commands(&checked, "config_drift").concat();
-        assert!(!lines.contains("CONFIG") && !lines.contains("add-node"), "{lines}");
+        assert!(!lines.contains("CONFIG"), "{lines}");
+        assert!(!lines.contains("add-node"), "{lines}");
     }
 }
 

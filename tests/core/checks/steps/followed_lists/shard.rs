@@ -23,9 +23,9 @@ pub(super) enum State {
     Works,
     Stopped,
     Silent,
-    /// It replies, and has learned nothing since before the event.
+    /// The node replies, and has learned nothing since before the event.
     CutOff,
-    /// It reaches its peers, which still flag it.
+    /// The node reaches its peers, which still flag it.
     JustReturned,
 }
 
@@ -96,10 +96,12 @@ impl Shard {
     pub(super) fn poll(&self, has_history: bool) -> PollResult {
         let mut analyzer = Analyzer::new();
         let cluster = self.build();
+
         if has_history {
             analyzer.analyze_without_replays(&healthy().replies());
             analyzer.analyze_without_replays(&cluster.clone().later(Duration::from_secs(5)).replies());
         }
+
         analyzer.analyze_without_replays(&cluster.later(Duration::from_secs(10)).replies())
     }
 
@@ -110,6 +112,7 @@ impl Shard {
             "keep_stopped" => State::Stopped,
             _ => return,
         };
+
         for label in &action.nodes {
             self.states.insert(find_name(label), state);
         }
@@ -151,6 +154,7 @@ impl Shard {
                 _ => cluster,
             };
         }
+
         for name in &self.promoted {
             cluster = cluster.promote(name);
         }
@@ -159,6 +163,7 @@ impl Shard {
         if let Some(heir) = &self.heir {
             cluster = cluster.assign(heir, SLOTS);
         }
+
         self.add_flags(self.break_links(cluster))
     }
 
@@ -191,18 +196,19 @@ impl Shard {
     fn add_flags(&self, mut cluster: Cluster) -> Cluster {
         let has_quorum = !self.is_absent("m1") || !self.is_absent("m2") || !self.promoted.is_empty();
         let flag = if has_quorum { FailureFlag::Fail } else { FailureFlag::Pfail };
+
         for (name, state) in &self.states {
-            cluster =
-                match state {
-                    State::Works => cluster,
-                    State::Stopped | State::Silent => cluster.seen_by_all(name, flag),
-                    State::CutOff => self.isolate(cluster, name).seen_by_all(name, flag),
-                    // Peers clear the flag of a replica as soon as it replies.
-                    State::JustReturned if is_replica(&cluster, name) => cluster,
-                    State::JustReturned => cluster
-                        .everywhere(name, |row| row.health = FailureFlag::Fail)
-                        .told(name, name, |row| row.health = FailureFlag::NotFlagged),
-                };
+            cluster = match state {
+                State::Works => cluster,
+                State::Stopped | State::Silent => cluster.seen_by_all(name, flag),
+                State::CutOff => self.isolate(cluster, name).seen_by_all(name, flag),
+                // Peers clear the flag of a replica as soon as it replies.
+                State::JustReturned if is_replica(&cluster, name) => cluster,
+                State::JustReturned => {
+                    let flagged = cluster.everywhere(name, |row| row.health = FailureFlag::Fail);
+                    flagged.told(name, name, |row| row.health = FailureFlag::NotFlagged)
+                }
+            };
         }
         cluster
     }
@@ -212,6 +218,7 @@ impl Shard {
         let before = healthy();
         let is_promoted = self.promoted.iter().any(|name| name == viewer);
         let is_outdated = !is_promoted && self.event != Event::SlotsUnassignedEverywhere;
+
         for name in before.names() {
             if name != viewer {
                 cluster = cluster.seen_from(viewer, &name, FailureFlag::Pfail);
