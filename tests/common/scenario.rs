@@ -249,7 +249,7 @@ impl CheckedPoll {
             let reads_commands = has_only_address || command.contains(" -n ");
             assert!(
                 is_known || reads_commands || !command.starts_with("redis-cli"),
-                "not in the lists of commands.rs: {command}"
+                "not in the lists of recommended_commands.rs: {command}"
             );
         }
 

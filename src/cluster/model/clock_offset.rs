@@ -111,7 +111,7 @@ mod tests {
         let after = before.intersect(ClockOffset::from_reading(&exchange(server(SECOND), at(SECOND))));
 
         let dated = exchange(server(2 * SECOND), at(2 * SECOND)).local_time(after);
-        assert!(dated.seconds_since(at(2 * SECOND)) <= 0.000_1);
+        assert!(dated.seconds_since(at(2 * SECOND)).abs() <= 0.000_1);
     }
 
     #[test]

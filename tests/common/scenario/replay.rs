@@ -25,7 +25,7 @@ const FOLLOWED_POLLS: usize = 3;
 const MAX_EQUAL_POLLS: usize = 4;
 
 /// Findings about the past, which no reply shows any more: the check, and the situation if it is only one.
-pub const PAST_EVENTS: [(&str, &str); 21] = [
+const PAST_EVENTS: [(&str, &str); 21] = [
     ("node_stalled", ""),
     ("keys_flushed", ""),
     ("failover_happened", ""),

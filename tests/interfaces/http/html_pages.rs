@@ -259,7 +259,7 @@ fn missing_data_is_shown_with_the_reason() {
     for id in ["views", "shards"] {
         let text = section(&page, id);
         assert!(text.contains("no complete reply within 2000 ms while reading the replies"), "{id}");
-        assert!(text.contains("not queried: address unknown") || text.contains("not queried"), "{id}");
+        assert!(text.contains("not queried"), "{id}");
     }
 
     let unknown = section(&page, "unknown");

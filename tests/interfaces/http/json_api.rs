@@ -398,7 +398,7 @@ fn finding_has_one_event_when_it_opens_and_one_when_it_closes() {
 fn finding_does_not_close_as_clear_when_its_check_is_unknown_or_disabled() {
     let mut analyzer = Analyzer::new();
     let holed = Cluster::healthy(3, 1).unassign(0..=99);
-    analyzer.poll(&holed);
+    assert!(!analyzer.poll(&holed).findings("slots_uncovered").is_empty());
 
     let blind = holed.kill("m1").kill("m2").kill("r1").kill("r2");
     let events = event_lines(&analyzer.poll(&blind.later(STEP)).0);
