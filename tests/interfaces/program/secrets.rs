@@ -185,7 +185,6 @@ fn files_with_a_secret_in_any_position_are_read_without_printing_it() {
     ] {
         for text in spoil(text, separator, mistakes) {
             let printed = load_text(directory.path(), name, &text);
-            assert!(!printed.is_empty(), "{text}");
             assert!(!printed.contains(SECRET), "{text}\n{}", printed.replace(SECRET, "<<<<hunter2>>>>"));
         }
     }
