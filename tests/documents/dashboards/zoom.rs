@@ -12,18 +12,26 @@ fn every_graph_of_a_gauge_reads_the_whole_step() {
         for target in panel.targets().iter().filter(|target| target["instant"] != true) {
             let at = panel.location();
             let expr = text(&target["expr"]);
+            // A dashed line shows a limit, which needs no peaks.
             let is_limit = overrides
                 .iter()
                 .any(|it| it["matcher"]["options"] == target["refId"] && it.to_string().contains("dash"));
-            let without_names = expr.split("group_left (name)").next().unwrap();
 
-            if !without_names.contains("[$__rate_interval") && !expr.contains("_total{") && !is_limit {
+            // The join that adds the names of nodes has a range of its own.
+            let without_names = expr.split("group_left (name)").next().unwrap();
+            let reads_whole_step = without_names.contains("[$__rate_interval");
+            let is_counter = expr.contains("_total{");
+            if !reads_whole_step && !is_counter && !is_limit {
                 problems.push(format!("{at}: reads only one sample of each step"));
             }
-            if expr.contains(":30s]") && panel.json["interval"] != "30s" {
+
+            let has_subquery = expr.contains(":30s]");
+            if has_subquery && panel.json["interval"] != "30s" {
                 problems.push(format!("{at}: a step can be shorter than that of its subquery"));
             }
-            if expr.replace(":30s]", "").replace("[30s]", "").contains("s]") {
+
+            let has_other_range_in_seconds = expr.replace(":30s]", "").replace("[30s]", "").contains("s]");
+            if has_other_range_in_seconds {
                 problems.push(format!("{at}: 30 days may have too many points for VictoriaMetrics"));
             }
         }
@@ -34,6 +42,7 @@ fn every_graph_of_a_gauge_reads_the_whole_step() {
 
 #[test]
 fn short_peaks_and_dips_keep_their_height() {
+    // In the notation of promtool: a series with one extreme sample among 240 normal ones.
     let once = |normal: u32, extreme: u32| format!("{normal}x170 {extreme} {normal}x70");
     let node = "redis_node='n'";
     let input = [
@@ -103,7 +112,7 @@ fn burst_is_spread_over_its_step_and_does_not_get_lost() {
 
 #[test]
 fn failover_is_marked_anywhere_in_a_step() {
-    // In its first sample, in its middle, and before a restart of the exporter.
+    // The failover is in the first sample of the step, in its middle, or before a restart that resets the counter.
     for values in ["0x120 1x119", "0x170 1x69", "0x170 1x9 0x59"] {
         let input = [series("failovers_total", "", values)];
         let marks = format!("count({})", find_query("cluster: annotation Failovers"));

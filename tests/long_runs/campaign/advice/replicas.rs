@@ -1,4 +1,8 @@
 //! Scenarios in which a shard lacks a replica that could take over.
+//!
+//! Each scenario is named after a check and one of its situations. It causes the fault, and `finish` then follows the printed steps until
+//! the cluster is healthy. Where a step needs a person, the scenario stops there with `follow_until` or `follow_up_to`, and does it itself.
+//! Keys with the tag `{06S}` are in slot 0, which belongs to `stage.primary`.
 
 use super::faults::{in_memory, primaries, repeat, without_failover};
 use super::servers::{REDIS_7_0, REDIS_8_6, VALKEY_9, play_on};
