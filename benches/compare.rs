@@ -48,11 +48,12 @@ fn main() {
             "nothing to compare: name the program of the older version, or run `make bench-compare`"
         );
     };
-    if let Some(flag) =
-        flags.iter().find(|flag| !["--bench", "--clusters", "--large"].contains(&flag.as_str()))
-    {
+
+    let known_flags = ["--bench", "--clusters", "--large"];
+    if let Some(flag) = flags.iter().find(|flag| !known_flags.contains(&flag.as_str())) {
         panic!("{flag} is unknown; the flags are --clusters and --large");
     }
+
     raise_limit();
     let programs = [old.clone(), measure::exporter::program()];
     let mut table = Table::new(["measured", "old", "new", "new / old"]);
@@ -60,15 +61,18 @@ fn main() {
         println!("{what}: {}, then {}", figure(old), figure(new));
         table.row([what.to_owned(), figure(old), figure(new), format!("{:.2}", new / old)]);
     };
+
     let counts = programs.each_ref().map(|program| count_poll_and_scrape(program));
     add("30 nodes: million instructions of a poll", counts.map(|it| it.poll / 1e6));
     add("30 nodes: million instructions of a scrape", counts.map(|it| it.scrape / 1e6));
     add("30 nodes: both", counts.map(|it| (it.poll + it.scrape) / 1e6));
+
     if flags.iter().any(|flag| flag == "--large") {
         let costs = large_cluster::measure(&programs);
         add("1000 nodes: CPU time of a poll and a scrape, ms", costs.map(|it| it.cpu_ms));
         add("1000 nodes: peak RSS, MB", costs.map(|it| it.peak_mb));
     }
+
     if flags.iter().any(|flag| flag == "--clusters") {
         let [few, many] = [30, 300].map(|clusters| count_among_clusters(&programs[1], clusters) / 1e6);
         for (what, new) in [
@@ -79,6 +83,7 @@ fn main() {
             table.row([what, "-", &figure(new), "-"].map(str::to_owned));
         }
     }
+
     println!();
     table.print();
     if updates() {

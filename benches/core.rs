@@ -58,12 +58,14 @@ fn print_time_per_series(nodes: u16) {
         .lines()
         .filter(|line| !line.starts_with('#'))
         .count();
-    let once = |_| {
+
+    let mut quickest = Duration::MAX;
+    for _ in 0..200 {
         let begun = Instant::now();
         std::hint::black_box(metrics::encode(&results, START, ExpositionFormat::OpenMetrics));
-        begun.elapsed()
-    };
-    let quickest = (0..200).map(once).min().unwrap_or_default();
+        quickest = quickest.min(begun.elapsed());
+    }
+
     let each = quickest.as_nanos() as f64 / series as f64;
     println!("{nodes} nodes: {series} series, {each:.0} ns each as OpenMetrics");
 }
@@ -99,6 +101,7 @@ fn partitioned_result(nodes: u16) -> PollResult {
     let side: Vec<String> =
         (1..=(nodes / 20).max(1)).flat_map(|n| [format!("m{n}"), format!("r{n}")]).collect();
     let side: Vec<&str> = side.iter().map(String::as_str).collect();
+
     let replies = Cluster::healthy(nodes / 2, 1).split(&side).replies();
     analyze(&setup(), &replies, &mut History::default(), START, POLL_DURATION)
 }
@@ -149,30 +152,35 @@ fn assembled(bencher: Bencher<'_, '_>, nodes: u16) {
     let mut tables = ParseCache::default();
     let read = |replies: &Replies| Arc::new(parse_replies(replies, &mut tables));
     let snapshots: Vec<Arc<NodeSnapshot>> = replies(nodes).iter().map(read).collect();
+
     let naming = AddressTranslator::default();
     let service = ServiceSettings::default();
     let last = build_view(&naming, &service, snapshots.clone(), None, None, START, POLL_DURATION);
+
     bencher.with_inputs(|| snapshots.clone()).bench_local_values(|snapshots| {
         build_view(&naming, &service, snapshots, None, Some(&last), START, POLL_DURATION)
     });
 }
 
-/// A whole poll from replies to result, in which only the time has changed. Twelve of them include all that is done once a minute.
+/// A whole poll from replies to result, in which only the time has changed. Twelve such polls include all that is done once a minute.
 #[divan::bench(args = NODES, max_time = 10)]
 fn analyzed(bencher: Bencher<'_, '_>, nodes: u16) {
-    let (setup, mut history) = (setup(), History::default());
+    let setup = setup();
+    let mut history = History::default();
     let mut polls = replies_every(setup.interval, nodes);
     analyze(&setup, &polls.next().unwrap(), &mut history, START, POLL_DURATION);
+
     bencher
         .with_inputs(|| polls.next().unwrap())
         .bench_local_refs(|replies| measured_poll(&setup, replies, &mut history));
 }
 
-/// Eleven days of 100 nodes, which fill the history of the forecasts. `max alloc` is their peak of memory.
+/// Eleven days of 100 nodes, which fill the history of the forecasts. The row `max alloc` shows the peak of memory.
 #[divan::bench(sample_count = 1, sample_size = 1)]
 fn eleven_days() {
-    let (setup, mut history) =
-        (AnalysisSettings { interval: Duration::from_secs(3600), ..setup() }, History::default());
+    let setup = AnalysisSettings { interval: Duration::from_secs(3600), ..setup() };
+    let mut history = History::default();
+
     for replies in replies_every(setup.interval, 100).take(11 * 24) {
         measured_poll(&setup, &replies, &mut history);
     }
@@ -184,10 +192,11 @@ fn replies_every(interval: Duration, nodes: u16) -> impl Iterator<Item = Vec<Rep
     for name in cluster.names() {
         cluster = cluster.info(&name, "rdb_last_bgsave_time_sec", "5");
     }
+
     (0..).map(move |poll| cluster.clone().later(interval * poll).replies())
 }
 
-/// Not inlined, so that callgrind can count its instructions.
+/// Analyses one poll. The function is not inlined, so that callgrind can count its instructions.
 #[inline(never)]
 fn measured_poll(setup: &AnalysisSettings, replies: &[Replies], history: &mut History) -> PollResult {
     analyze(setup, replies, history, replies[0].queried_at, POLL_DURATION)
@@ -206,9 +215,11 @@ fn checked_with_partition(bencher: Bencher<'_, '_>, nodes: u16) {
 }
 
 fn check(bencher: Bencher<'_, '_>, view: &Arc<ClusterView>) {
-    let (setup, mut history) = (setup(), History::default());
+    let setup = setup();
+    let mut history = History::default();
     history.add_view(view, Duration::from_secs(5), &Default::default());
     let (before, past) = history.add_view(view, Duration::from_secs(5), &Default::default());
+
     bencher.bench_local(|| {
         let context = Context::new(view, &before, &past, &setup.limits, &setup.expect, setup.interval, &[]);
         checks::evaluate_all(&context, &setup.overrides)
@@ -229,14 +240,16 @@ mod maintenance {
     /// Whether half of all nodes may be stopped together.
     #[divan::bench(args = NODES, max_time = 5)]
     fn ok_to_stop_half(bencher: Bencher<'_, '_>, nodes: u16) {
-        let (result, half) = (result(nodes), (0..usize::from(nodes / 2)).collect::<Vec<_>>());
+        let result = result(nodes);
+        let half: Vec<usize> = (0..usize::from(nodes / 2)).collect();
         bencher.bench_local(|| StopSimulation::new(&result).stop(&half));
     }
 
     /// In which order all nodes can be restarted.
     #[divan::bench(args = NODES, max_time = 5)]
     fn restart_plan(bencher: Bencher<'_, '_>, nodes: u16) {
-        let (result, all) = (result(nodes), (0..usize::from(nodes)).collect::<Vec<_>>());
+        let result = result(nodes);
+        let all: Vec<usize> = (0..usize::from(nodes)).collect();
         bencher.bench_local(|| plan_restart(&result, &all));
     }
 }
@@ -276,7 +289,7 @@ mod encode {
         bencher.bench_local(|| status::render_cluster_page(&polled(&result)));
     }
 
-    /// The same as JSON.
+    /// The JSON of a cluster in which a tenth of the nodes is separated.
     #[divan::bench(args = NODES, max_time = 5)]
     fn json(bencher: Bencher<'_, '_>, nodes: u16) {
         let result = partitioned_result(nodes);

@@ -37,7 +37,7 @@ use minimal_client::MinimalClient;
 
 use common::real_servers::{Cluster, available, server};
 use measure::daemon::{Daemon, Form, quantile, sample, series};
-use measure::exporter::{self, Pace};
+use measure::exporter::{self, COUNT_KEYS_ONCE, Pace};
 use measure::servers::{Servers, Spent};
 
 /// Poll intervals: every twelfth poll is a slow one.
@@ -45,6 +45,7 @@ const POLL_SETTINGS: Pace = Pace {
     interval: Duration::from_millis(200),
     timeout: Duration::from_millis(150),
     slow_interval: Duration::from_millis(2400),
+    sweep_interval: COUNT_KEYS_ONCE,
 };
 /// Number of measurements of the exporter and of the minimal clients.
 const ROUNDS: usize = 5;
@@ -55,6 +56,7 @@ fn main() {
     if minimal_client::run_if_requested() {
         return;
     }
+
     let short = std::env::args().any(|argument| argument == "--short");
     let program = server();
     if !available(&program) {
@@ -63,8 +65,11 @@ fn main() {
     if std::env::args().any(|argument| argument == "--defaults") {
         return measure_defaults();
     }
-    let (window, requests) =
-        if short { (Duration::from_secs(2), 100) } else { (Duration::from_secs(30), 3000) };
+
+    let window = Duration::from_secs(if short { 2 } else { 30 });
+    let requests = if short { 100 } else { 3000 };
+    let rounds = if short { 1 } else { ROUNDS };
+
     let cluster = Cluster::of(PRIMARIES, 1).boot();
     let mut servers = Servers::connect(cluster.nodes());
     let idle = servers.over(|| sleep(window));
@@ -88,54 +93,66 @@ fn main() {
     print_line("threads", after_polls.threads, "");
     print_line("connections opened", own.connects, "");
     print_server_load(&polled, &idle, polls * nodes);
+
     measure_scrapes(&mut exporter, requests);
+
     let end = exporter.usage();
     println!("exporter, after the scrapes");
     print_line("RSS", end.rss_mb, "MB");
     print_line("peak RSS", end.peak_mb, "MB");
+
     drop(exporter);
-    compare_with_minimal_clients(&clusters, cluster.nodes(), window / 3, if short { 1 } else { ROUNDS });
+    compare_with_minimal_clients(&clusters, cluster.nodes(), window / 3, rounds);
 }
 
 /// Compares one interval of the exporter, without a scrape, with that of the minimal client in the same two minutes.
 fn measure_defaults() {
-    let (cluster, window) = (Cluster::of(15, 1).node_timeout_ms(15_000).boot(), Duration::from_secs(120));
-    let mut exporter =
-        exporter::start(&[("default".to_owned(), cluster.primary(0).to_owned())], Pace::DEFAULT);
-    // By then it has counted the keys, and read the bus links of all nodes.
+    let cluster = Cluster::of(15, 1).node_timeout_ms(15_000).boot();
+    let clusters = [("default".to_owned(), cluster.primary(0).to_owned())];
+    let mut exporter = exporter::start(&clusters, Pace::WITHOUT_REPEATED_COUNTS);
+
+    // After this time the exporter has counted the keys, and read the bus links of all nodes.
     sleep(Duration::from_secs(77));
+
+    let window = Duration::from_secs(120);
     let nodes = cluster.nodes().to_vec();
     let minimal = spawn(move || {
         MinimalClient::Sockets.cost(&nodes, Pace::DEFAULT.interval, window) * nodes.len() as f64
     });
     let own = measure_polls(&mut exporter, window);
+
     println!("CPU per interval, {} nodes", cluster.nodes().len());
     print_line("exporter", own.cpu / own.polls * 1e3, "ms");
     print_line("minimal client, system calls", minimal.join().unwrap() * 1e3, "ms");
 }
 
 /// Compares the CPU time of a poll with that of minimal clients, which send the same commands and ignore the replies.
-/// They are measured in turns, because their cost depends on the machine and its load.
+/// The programs are measured in turns, because their cost depends on the machine and its load.
 fn compare_with_minimal_clients(
     clusters: &[(String, String)],
     nodes: &[String],
     window: Duration,
     rounds: usize,
 ) {
-    let mut costs: [Vec<f64>; 3] = Default::default();
+    let mut exporter_costs = Vec::new();
+    let mut socket_costs = Vec::new();
+    let mut library_costs = Vec::new();
     for _ in 0..rounds {
         let mut exporter = exporter::start(clusters, POLL_SETTINGS);
         sleep(POLL_SETTINGS.slow_interval);
         let own = measure_polls(&mut exporter, window);
         drop(exporter);
-        costs[0].push(own.cpu / own.polls / nodes.len() as f64);
-        costs[1].push(MinimalClient::Sockets.cost(nodes, POLL_SETTINGS.interval, window));
-        costs[2].push(MinimalClient::Library.cost(nodes, POLL_SETTINGS.interval, window));
+
+        exporter_costs.push(own.cpu / own.polls / nodes.len() as f64);
+        socket_costs.push(MinimalClient::Sockets.cost(nodes, POLL_SETTINGS.interval, window));
+        library_costs.push(MinimalClient::Library.cost(nodes, POLL_SETTINGS.interval, window));
     }
-    let [exporter, sockets, library] = costs.map(|mut costs| {
+
+    let [exporter, sockets, library] = [exporter_costs, socket_costs, library_costs].map(|mut costs| {
         costs.sort_by(f64::total_cmp);
         quantile(&costs, 0.5) * 1e6
     });
+
     println!("CPU per node and poll, median of {rounds} measurements in turns");
     print_line("exporter", exporter, "µs");
     print_line("minimal client, system calls", sockets, "µs");
@@ -157,25 +174,32 @@ fn measure_polls(exporter: &mut Daemon, window: Duration) -> PollCounts {
         let text = exporter.metrics(Form::Plain).text();
         ["polls", "connects"].map(|name| sample(&text, &format!("rediscluster_exporter_{name}_total")))
     };
-    let [polls, connects] = counts(exporter);
-    let cpu = exporter.usage().cpu_seconds;
+
+    let [polls_before, connects_before] = counts(exporter);
+    let cpu_before = exporter.usage().cpu_seconds;
     sleep(window);
-    let cpu = exporter.usage().cpu_seconds - cpu;
-    let after = counts(exporter);
-    PollCounts { polls: after[0] - polls, connects: after[1] - connects, cpu }
+    let cpu_after = exporter.usage().cpu_seconds;
+    let [polls_after, connects_after] = counts(exporter);
+
+    PollCounts {
+        polls: polls_after - polls_before,
+        connects: connects_after - connects_before,
+        cpu: cpu_after - cpu_before,
+    }
 }
 
 /// Prints the load on the servers per node and poll, without the load of an idle cluster in the same time.
-fn print_server_load(polled: &Spent, idle: &Spent, asks: f64) {
+fn print_server_load(polled: &Spent, idle: &Spent, queries: f64) {
     let share = polled.seconds / idle.seconds;
-    let per_ask = |of: fn(&Spent) -> f64| (of(polled) - of(idle) * share) / asks;
+    let per_query = |of: fn(&Spent) -> f64| (of(polled) - of(idle) * share) / queries;
+
     println!("servers, per node and poll, without that of an idle cluster");
-    print_line("CPU", per_ask(|spent| spent.cpu_seconds) * 1e3, "ms");
-    print_line("in commands", per_ask(|spent| spent.command_seconds) * 1e3, "ms");
-    print_line("round trips (socket reads)", per_ask(|spent| spent.reads), "");
-    print_line("commands", per_ask(|spent| spent.commands), "");
-    print_line("bytes in", per_ask(|spent| spent.bytes_in), "");
-    print_line("bytes out", per_ask(|spent| spent.bytes_out), "");
+    print_line("CPU", per_query(|spent| spent.cpu_seconds) * 1e3, "ms");
+    print_line("in commands", per_query(|spent| spent.command_seconds) * 1e3, "ms");
+    print_line("round trips (socket reads)", per_query(|spent| spent.reads), "");
+    print_line("commands", per_query(|spent| spent.commands), "");
+    print_line("bytes in", per_query(|spent| spent.bytes_in), "");
+    print_line("bytes out", per_query(|spent| spent.bytes_out), "");
     print_line("new connections in total", polled.connections, "");
 }
 
@@ -190,6 +214,7 @@ fn measure_scrapes(exporter: &mut Daemon, requests: usize) {
             took.push(begun.elapsed().as_secs_f64() * 1e3);
         }
         took.sort_by(f64::total_cmp);
+
         println!("/metrics, {form:?}, {requests} times on one connection");
         print_line("p50", quantile(&took, 0.5), "ms");
         print_line("p99", quantile(&took, 0.99), "ms");

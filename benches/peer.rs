@@ -1,16 +1,21 @@
 //! Compares redis_exporter and this exporter with the same real clusters of 6, 30 and 100 nodes: what a pass over the
 //! whole cluster costs the exporters and the servers.
 //!
-//! A pass covers every node once. redis_exporter: `/scrape?target=` for each node, one after the other on one connection;
-//! afterwards all nodes at once, to measure its memory. This exporter: one poll, the PINGs until the next one, and
-//! one scrape of `/metrics`. The programs are measured in alternating rounds and restarted for each; the results are
-//! medians. The load of an idle cluster in the same time is subtracted from that of the servers.
+//! A pass covers every node once. For redis_exporter, that is `/scrape?target=` for each node, one after the other on one connection.
+//! For this exporter, it is one poll, the PINGs until the next one, and one scrape of `/metrics`. This exporter is measured for five
+//! minutes, so that its passes include one count of the keys in all slots.
 //!
-//! `cargo bench --bench peer` takes half an hour; with `UPDATE=1` it writes its tables to `docs/development/benchmarks.md`. `--
-//! --rounds 1` takes a third of that, `-- --nodes 30` measures one size, and `-- --short` takes a minute with six nodes.
-//! `-- --watched-keys 60` measures only what watched keys cost, in 60 passes.
-//! `RCE_PEER` names redis_exporter;
-//! otherwise the programs `redis_exporter` and `prometheus-redis-exporter` (the name in Debian) are tried.
+//! No application loads the servers meanwhile. What they spend by themselves, mostly on gossip, is measured in the same seconds on a
+//! second cluster without an exporter, and subtracted.
+//!
+//! `cargo bench --bench peer` takes half an hour. With `UPDATE=1`, it writes its table to `docs/development/benchmarks.md`.
+//!
+//! - `-- --nodes 30` measures one size.
+//! - `-- --rounds 3` measures each program three times, and shows the medians.
+//! - `-- --short` tries the benchmark with six nodes in a minute.
+//! - `-- --watched-keys 60` measures only what watched keys cost, in 60 passes.
+//!
+//! `RCE_PEER` names redis_exporter. Without it, the programs `redis_exporter` and `prometheus-redis-exporter` are tried.
 #![allow(clippy::print_stdout, clippy::print_stderr, reason = "prints its results")]
 #![allow(clippy::unwrap_used, clippy::expect_used, reason = "a benchmark fails by panicking")]
 #![allow(clippy::disallowed_methods, reason = "measures time, and environment variables choose the programs")]
@@ -38,30 +43,29 @@ mod peer {
     pub(crate) mod load;
     pub(crate) mod pass;
     pub(crate) mod tables;
+    pub(crate) mod twin_clusters;
     pub(crate) mod watched_keys;
 }
 
-use std::thread::sleep;
-use std::time::Duration;
+use std::process::{Command, Stdio};
 
-use common::real_servers::{Cluster, available, server};
-use measure::servers::Servers;
-use peer::pass::{MeasuredProgram, PassCost};
-use peer::{hang, load, tables, watched_keys};
+use common::real_servers::{available, server};
+use peer::pass::{MeasuredProgram, PassCost, Passes};
+use peer::twin_clusters::TwinClusters;
+use peer::{hang, tables, watched_keys};
 use redis_cluster_exporter::run::open_files_limit::raise_limit;
 
-/// Number of primaries, which is also that of replicas, and passes in a round.
-const SIZES: [(usize, u32); 3] = [(3, 12), (15, 12), (50, 6)];
-const ROUNDS: usize = 3;
+/// The numbers of nodes. Half of the nodes are primaries.
+const SIZES: [usize; 3] = [6, 30, 100];
 
-/// Results for one cluster size: the rounds of each program.
+/// The results for one size of the cluster.
 pub(crate) struct SizeResults {
     nodes: usize,
-    contenders: Vec<(MeasuredProgram, Vec<PassCost>)>,
+    /// Each program, with its cost in each round.
+    programs: Vec<(MeasuredProgram, Vec<PassCost>)>,
 }
 
 fn main() {
-    let short = std::env::args().any(|argument| argument == "--short");
     raise_limit();
     if !available(&server()) {
         return;
@@ -71,23 +75,25 @@ fn main() {
         return;
     }
 
-    let program = find_redis_exporter();
-    if program.is_none() {
-        println!("redis_exporter is not installed, and RCE_PEER is not set: measures only this exporter");
-    }
-    let (sizes, rounds) =
-        if short { (&[(3, 3)][..], 1) } else { (&SIZES[..], number_after("--rounds").unwrap_or(ROUNDS)) };
-    let sizes = sizes
-        .iter()
-        .filter(|(primaries, _)| number_after("--nodes").is_none_or(|nodes| nodes == 2 * primaries));
-    let told = |(primaries, passes): &(usize, u32)| {
-        let size = measure(program.as_deref(), *primaries, *passes, rounds);
-        tables::print(&size);
-        size
+    let is_short = std::env::args().any(|argument| argument == "--short");
+    let passes = if is_short { Passes::SHORT } else { Passes::FULL };
+    let rounds = number_after("--rounds").unwrap_or(1);
+    let sizes = match number_after("--nodes") {
+        Some(nodes) => vec![nodes],
+        None if is_short => vec![SIZES[0]],
+        None => SIZES.to_vec(),
     };
-    let sizes: Vec<SizeResults> = sizes.map(told).collect();
-    let hang = hang::measure(short);
-    tables::report(&sizes, &hang);
+
+    let programs = list_programs();
+    let mut results = Vec::new();
+    for nodes in sizes {
+        let size = measure(&programs, nodes, passes, rounds);
+        tables::print(&size);
+        results.push(size);
+    }
+
+    let hang = hang::measure(is_short);
+    tables::report(&results, &hang);
 }
 
 /// The number after a flag.
@@ -96,49 +102,56 @@ fn number_after(flag: &str) -> Option<usize> {
     Some(number.parse().unwrap_or_else(|_| panic!("{flag} needs a number")))
 }
 
-/// The other program, if it is installed.
-fn find_redis_exporter() -> Option<String> {
-    let named = std::env::var("RCE_PEER").ok();
-    let names = named.into_iter().chain(["redis_exporter", "prometheus-redis-exporter"].map(str::to_owned));
-    let runs = |name: &String| {
-        let mut command = std::process::Command::new(name);
-        command.arg("--version").stdout(std::process::Stdio::null()).stderr(std::process::Stdio::null());
-        command.status().is_ok()
+fn list_programs() -> Vec<MeasuredProgram> {
+    let mut programs = vec![MeasuredProgram::Nothing, MeasuredProgram::ThisExporter];
+    let Some(peer) = find_redis_exporter() else {
+        println!("redis_exporter is not installed, and RCE_PEER is not set: measures only this exporter");
+        return programs;
     };
-    names.into_iter().find(runs)
+
+    // Older versions do not have the flag.
+    if has_flag(&peer, MeasuredProgram::WITHOUT_HISTOGRAMS) {
+        programs.push(MeasuredProgram::PeerWithoutHistograms(peer.clone()));
+    }
+    programs.push(MeasuredProgram::Peer(peer));
+    programs
 }
 
-const WITHOUT_HISTOGRAMS: &str = "--exclude-latency-histogram-metrics";
+fn find_redis_exporter() -> Option<String> {
+    let named = std::env::var("RCE_PEER").ok();
+    let usual = ["redis_exporter", "prometheus-redis-exporter"].map(str::to_owned);
+
+    for name in named.into_iter().chain(usual) {
+        let started =
+            Command::new(&name).arg("--version").stdout(Stdio::null()).stderr(Stdio::null()).status();
+        if started.is_ok() {
+            return Some(name);
+        }
+    }
+    None
+}
 
 /// Whether the help text of a program lists the flag.
 fn has_flag(program: &str, flag: &str) -> bool {
-    let help = std::process::Command::new(program).arg("--help").output().expect("the help text");
+    let help = Command::new(program).arg("--help").output().expect("the help text");
     let text = [help.stdout, help.stderr].concat();
     String::from_utf8_lossy(&text).contains(flag.trim_start_matches('-'))
 }
 
-fn measure(peer: Option<&str>, primaries: usize, passes: u32, rounds: usize) -> SizeResults {
-    // With many nodes gossip takes longer, and a short node timeout would cause failovers.
-    let timeout = if primaries > 20 { 15_000 } else { 5_000 };
-    let cluster = Cluster::of(primaries, 1).node_timeout_ms(timeout).boot();
-    let _application = load::start_application(&cluster);
-    let nodes = cluster.nodes().len();
-    let mut contenders: Vec<(MeasuredProgram, Vec<PassCost>)> = Vec::new();
-    if let Some(program) = peer {
-        contenders.push((MeasuredProgram::peer(program, &[]), Vec::new()));
-        // Older versions do not have the flag.
-        if has_flag(program, WITHOUT_HISTOGRAMS) {
-            contenders.push((MeasuredProgram::peer(program, &[WITHOUT_HISTOGRAMS]), Vec::new()));
-        }
-    }
-    contenders.push((MeasuredProgram::ThisExporter, Vec::new()));
-    let mut servers = Servers::connect(cluster.nodes());
+fn measure(programs: &[MeasuredProgram], nodes: usize, passes: Passes, rounds: usize) -> SizeResults {
+    let mut clusters = TwinClusters::boot(nodes);
+    let mut programs = Vec::from_iter(programs.iter().map(|program| (program.clone(), Vec::new())));
+
     for round in 1..=rounds {
-        let idle = servers.over(|| sleep(Duration::from_secs(u64::from(passes))));
-        for (contender, measured) in &mut contenders {
-            println!("{nodes} nodes, round {round} of {rounds}: {}", contender.name());
-            measured.push(contender.measure(&cluster, &mut servers, &idle, passes));
+        for (program, costs) in &mut programs {
+            let cost = program.measure(&mut clusters, passes);
+            println!(
+                "{nodes} nodes, round {round} of {rounds}, {}: {:.3} ms in the commands of a server",
+                program.name(),
+                cost.in_commands_ms
+            );
+            costs.push(cost);
         }
     }
-    SizeResults { nodes, contenders }
+    SizeResults { nodes, programs }
 }

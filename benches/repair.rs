@@ -30,12 +30,16 @@ fn main() {
     if !available(&server()) {
         return;
     }
+
     let keys: usize =
         std::env::var("KEYS").map_or(1_000_000, |count| count.parse().expect("KEYS is a number"));
     let directory = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
-    let (writes, saved) = (directory.path().join("writes"), directory.path().join("saved"));
-    // One primary, as for `--pipe`: more would share the work.
-    let (cluster, empty) = (Cluster::of(1, 0).boot(), Standalone::start());
+    let writes = directory.path().join("writes");
+    let saved = directory.path().join("saved");
+
+    // The cluster has one primary, because `--pipe` loads one server, too. More primaries would share the work.
+    let cluster = Cluster::of(1, 0).boot();
+    let empty = Standalone::start();
     let node = cluster.primary(0);
     write_commands(&writes, keys);
     measure(load_by_pipe(node, &writes));
@@ -43,16 +47,17 @@ fn main() {
     let save = measure(repair(["save", node, saved.to_str().unwrap()]));
     let pipe = measure(load_by_pipe(&empty.address, &saved));
     assert_eq!(cli(&empty.address, None, &["DBSIZE"]), keys.to_string());
+
     assert_eq!(cluster.cli(node, &["FLUSHALL"]), "OK");
     let restore = measure(repair(["restore", saved.to_str().unwrap(), node]));
     assert_eq!(cluster.cli(node, &["DBSIZE"]), keys.to_string());
 
     println!("{keys} keys, a file of {:.1} MB\n", fs::metadata(&saved).unwrap().len() as f64 / 1e6);
     println!("| program | time | speed relative to --pipe | peak memory |\n|---|--:|--:|--:|");
-    for (name, (seconds, peak_mb)) in
+    for (name, Measurement { seconds, peak_mb }) in
         [("redis-cli --pipe", pipe), ("repair save", save), ("repair restore", restore)]
     {
-        println!("| {name} | {seconds:.2} s | {:.2} | {peak_mb:.0} MB |", pipe.0 / seconds);
+        println!("| {name} | {seconds:.2} s | {:.2} | {peak_mb:.0} MB |", pipe.seconds / seconds);
     }
 }
 
@@ -61,8 +66,8 @@ fn write_commands(path: &Path, keys: usize) {
     let mut file = BufWriter::new(File::create(path).unwrap());
     for number in 0..keys {
         let value: [u8; 100] = rand::random();
-        file.write_all(&redis::cmd("SET").arg(format!("key:{number}")).arg(&value[..]).get_packed_command())
-            .unwrap();
+        let command = redis::cmd("SET").arg(format!("key:{number}")).arg(&value[..]).get_packed_command();
+        file.write_all(&command).unwrap();
     }
     file.flush().unwrap();
 }
@@ -79,10 +84,19 @@ fn repair(arguments: [&str; 3]) -> Command {
     command
 }
 
-/// Runs a program, and returns its seconds and its peak memory in MB, as last read before its end.
-fn measure(mut command: Command) -> (f64, f64) {
-    let (started, mut peak_kb) = (Instant::now(), 0.0);
+#[derive(Clone, Copy)]
+struct Measurement {
+    seconds: f64,
+    /// The peak memory, as last read before the program ended.
+    peak_mb: f64,
+}
+
+/// Runs a program to its end, and measures its time and memory.
+fn measure(mut command: Command) -> Measurement {
+    let started = Instant::now();
     let mut child = command.stdout(Stdio::null()).spawn().unwrap();
+
+    let mut peak_kb = 0.0;
     while child.try_wait().unwrap().is_none() {
         let status = fs::read_to_string(format!("/proc/{}/status", child.id())).unwrap_or_default();
         let number = status
@@ -91,6 +105,7 @@ fn measure(mut command: Command) -> (f64, f64) {
         peak_kb = number.unwrap_or(peak_kb);
         std::thread::sleep(Duration::from_millis(5));
     }
+
     assert!(child.wait().unwrap().success(), "{command:?}");
-    (started.elapsed().as_secs_f64(), peak_kb / 1024.0)
+    Measurement { seconds: started.elapsed().as_secs_f64(), peak_mb: peak_kb / 1024.0 }
 }

@@ -44,7 +44,7 @@ mod scale {
 use std::time::Duration;
 
 use common::simulated_servers::Shape;
-use measure::exporter::Pace;
+use measure::exporter::{COUNT_KEYS_ONCE, Pace};
 use redis_cluster_exporter::run::open_files_limit::raise_limit;
 use scale::run::{SizeResults, run};
 use scale::{serve, tables};
@@ -54,12 +54,14 @@ const POLL_SETTINGS: Pace = Pace {
     interval: Duration::from_secs(10),
     timeout: Duration::from_secs(5),
     slow_interval: Duration::from_secs(30),
+    sweep_interval: COUNT_KEYS_ONCE,
 };
 /// Settings for a quick test of the measurement.
 const SHORT: Pace = Pace {
     interval: Duration::from_secs(1),
     timeout: Duration::from_millis(800),
     slow_interval: Duration::from_secs(3),
+    sweep_interval: COUNT_KEYS_ONCE,
 };
 
 /// Sizes of a single cluster.
@@ -70,27 +72,37 @@ const CLUSTERS: [usize; 3] = [30, 100, 300];
 fn main() {
     let arguments: Vec<String> = std::env::args().skip(1).filter(|word| word != "--bench").collect();
     raise_limit();
+
     if arguments.first().is_some_and(|word| word == "serve") {
         return serve::serve(&arguments[1..]);
     }
-    let pace = if arguments.iter().any(|word| word == "--short") { SHORT } else { POLL_SETTINGS };
-    let (nodes, clusters) = match (number_list(&arguments, "--nodes"), number_list(&arguments, "--clusters"))
-    {
-        (None, None) if pace.interval < POLL_SETTINGS.interval => {
-            (NODES[..2].to_vec(), CLUSTERS[..1].to_vec())
-        }
+
+    let is_short = arguments.iter().any(|word| word == "--short");
+    let pace = if is_short { SHORT } else { POLL_SETTINGS };
+    let given_nodes = number_list(&arguments, "--nodes");
+    let given_clusters = number_list(&arguments, "--clusters");
+    let (nodes, clusters) = match (given_nodes, given_clusters) {
+        (None, None) if is_short => (NODES[..2].to_vec(), CLUSTERS[..1].to_vec()),
         (None, None) => (NODES.to_vec(), CLUSTERS.to_vec()),
         (nodes, clusters) => (nodes.unwrap_or_default(), clusters.unwrap_or_default()),
     };
-    let one = |nodes: &usize| Shape { clusters: 1, primaries: nodes / 2, replicas: 1 };
-    let many = |clusters: &usize| Shape { clusters: *clusters, primaries: 10, replicas: 1 };
-    let measured = |shape: Shape| -> SizeResults {
-        println!("{} clusters of {} nodes …", shape.clusters, shape.nodes());
-        run(shape, pace)
-    };
-    let growing: Vec<SizeResults> = nodes.iter().map(one).map(measured).collect();
-    let many: Vec<SizeResults> = clusters.iter().map(many).map(measured).collect();
+
+    let mut growing = Vec::new();
+    for nodes in nodes {
+        growing.push(measure_size(Shape { clusters: 1, primaries: nodes / 2, replicas: 1 }, pace));
+    }
+
+    let mut many = Vec::new();
+    for clusters in clusters {
+        many.push(measure_size(Shape { clusters, primaries: 10, replicas: 1 }, pace));
+    }
+
     tables::report(&growing, &many, pace);
+}
+
+fn measure_size(shape: Shape, pace: Pace) -> SizeResults {
+    println!("{} clusters of {} nodes …", shape.clusters, shape.nodes());
+    run(shape, pace)
 }
 
 /// The numbers after a flag, as in `--nodes 100,1000`, in ascending order.

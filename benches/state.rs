@@ -29,12 +29,14 @@ const RUNS: usize = 21;
 fn main() {
     println!("| nodes | file | copy, in the poll | serialise | serialise and write | read |");
     println!("|--:|--:|--:|--:|--:|--:|");
+
     for nodes in [6, 100, 1000] {
         let history = fill_history(nodes);
         let state = history.to_state(&[]).unwrap();
         let directory = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
         let mut file = StateFile::new(directory.path(), &"bench".into());
         let size = file.save(&state).unwrap() as f64 / 1e6;
+
         let times = [
             measure(|| history.to_state(&[]).unwrap()),
             measure(|| state.to_bytes().unwrap()),
@@ -52,6 +54,7 @@ fn fill_history(nodes: u16) -> History {
     for name in cluster.names() {
         cluster = cluster.info(&name, "rdb_last_bgsave_time_sec", "5");
     }
+
     let settings = AnalysisSettings { interval: Duration::from_secs(40), ..AnalysisSettings::default() };
     let mut history = History::default();
     for poll in 0..2 * 23 {
@@ -59,10 +62,11 @@ fn fill_history(nodes: u16) -> History {
         let replies = cluster.clone().later(time).replies();
         analyze(&settings, &replies, &mut history, replies[0].queried_at, Duration::from_millis(1));
     }
+
     history
 }
 
-/// The median time in milliseconds, without that of dropping the result.
+/// The median time of `work` in milliseconds. The time to drop its result is not included.
 fn measure<T>(mut work: impl FnMut() -> T) -> f64 {
     let mut times = [0.0; RUNS];
     for time in &mut times {
@@ -70,6 +74,7 @@ fn measure<T>(mut work: impl FnMut() -> T) -> f64 {
         let _result = black_box(work());
         *time = started.elapsed().as_secs_f64() * 1e3;
     }
+
     times.sort_by(f64::total_cmp);
     times[RUNS / 2]
 }

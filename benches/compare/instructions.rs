@@ -11,10 +11,10 @@ use tempfile::TempDir;
 
 use crate::common::simulated_servers::{Fleet, Shape};
 use crate::measure::daemon::{Daemon, Form};
-use crate::measure::exporter::{Pace, start_command};
+use crate::measure::exporter::{COUNT_KEYS_ONCE, Pace, start_command};
 use crate::measure::fleet::start_fleet;
 
-/// The number of polls from one slow poll to the next, as by default. So many polls are counted.
+/// The number of polls from one slow poll to the next, as by default. One measurement counts this number of polls.
 const POLLS: u32 = 6;
 
 /// The share of the due polls that the exporter must make while it is counted.
@@ -34,12 +34,17 @@ pub(crate) fn count_poll_and_scrape(program: &str) -> Counts {
     let shape = Shape { clusters: 1, primaries: 15, replicas: 1 };
     let mut run = CountedRun::start(program, shape, Duration::from_secs(5));
     let poll = run.count_polls();
+
     // The first scrape has to encode all metrics, and a probe of an older version can fall into a scrape. So the lowest count is taken.
-    let scrape = (0..3).map(|_| run.count_scrape()).fold(f64::INFINITY, f64::min);
+    let mut scrape = f64::INFINITY;
+    for _ in 0..3 {
+        scrape = scrape.min(run.count_scrape());
+    }
+
     Counts { poll, scrape }
 }
 
-/// Counts the instructions of one poll of one cluster, among so many clusters of six nodes.
+/// Counts the instructions of one poll of one cluster, while the exporter watches `clusters` clusters of six nodes.
 pub(crate) fn count_among_clusters(program: &str, clusters: usize) -> f64 {
     // Under callgrind, the polls of 300 clusters take a large part of this interval.
     let seconds = std::env::var("POLL_SECONDS").map_or(Ok(20), |text| text.parse());
@@ -52,7 +57,7 @@ struct CountedRun {
     exporter: Daemon,
     fleet: Fleet,
     interval: Duration,
-    /// Has the pipes to callgrind, and its counts.
+    /// The directory with the pipes to callgrind, and with its counts.
     directory: TempDir,
     dumps: u32,
 }
@@ -61,13 +66,21 @@ impl CountedRun {
     fn start(program: &str, shape: Shape, interval: Duration) -> Self {
         let (fleet, clusters) = start_fleet(shape);
         let directory = TempDir::with_prefix("rce-callgrind-").expect("a temporary directory");
+
         let mut command = Command::new("valgrind");
         command.args(["--tool=callgrind", "--instr-atstart=no"]);
         command.arg(format!("--vgdb-prefix={}/pipe", directory.path().display()));
         command.arg(format!("--callgrind-out-file={}/counts", directory.path().display())).arg(program);
-        let pace = Pace { interval, timeout: interval * 4 / 5, slow_interval: interval * POLLS };
-        let run =
-            Self { exporter: start_command(command, &clusters, pace), fleet, interval, directory, dumps: 0 };
+
+        let pace = Pace {
+            interval,
+            timeout: interval * 4 / 5,
+            slow_interval: interval * POLLS,
+            sweep_interval: COUNT_KEYS_ONCE,
+        };
+        let exporter = start_command(command, &clusters, pace);
+        let run = Self { exporter, fleet, interval, directory, dumps: 0 };
+
         run.wait_for_key_counts();
         // The next poll includes the counts.
         sleep(interval);
@@ -78,19 +91,22 @@ impl CountedRun {
 
     /// Waits until the keys of every slot were counted. With 300 clusters, these are five million commands.
     fn wait_for_key_counts(&self) {
-        let (slots, started) = (u64::from(SLOT_COUNT) * self.fleet.shape().clusters as u64, Instant::now());
+        let slots = u64::from(SLOT_COUNT) * self.fleet.shape().clusters as u64;
+        let started = Instant::now();
         while self.fleet.heard_by_all().counted_slots < slots {
             assert!(started.elapsed() < KEY_COUNT_TIMEOUT, "keys were not counted:\n{}", self.exporter.log());
             sleep(Duration::from_secs(1));
         }
     }
 
-    /// Fails if the counted time has other work than [`POLLS`] polls of each cluster.
+    /// Counts the mean instructions of a poll. Fails if the counted time has other work than [`POLLS`] polls of each cluster.
     fn count_polls(&mut self) -> f64 {
         self.wait_for_end_of_poll();
-        let (before, shape) = (self.fleet.heard_by_all(), self.fleet.shape());
+        let before = self.fleet.heard_by_all();
+        let shape = self.fleet.shape();
         let instructions = self.count(|run| sleep(run.interval * POLLS));
         let after = self.fleet.heard_by_all();
+
         assert_eq!(after.counted_slots, before.counted_slots, "keys were counted during the polls");
         let polls = (after.infos - before.infos) as f64 / shape.nodes() as f64;
         let due = f64::from(POLLS) * shape.clusters as f64;
@@ -98,6 +114,7 @@ impl CountedRun {
             polls >= MIN_POLL_SHARE * due,
             "only {polls} of {due} polls were made: the machine is too slow or too busy"
         );
+
         instructions / polls
     }
 
@@ -120,12 +137,14 @@ impl CountedRun {
         during(self);
         self.control(&["dump"]);
         self.dumps += 1;
+
         let profile = fs::read_to_string(self.directory.path().join(format!("counts.{}", self.dumps)));
         let profile = profile.expect("the profile of callgrind");
         if let Ok(directory) = std::env::var("KEEP") {
             let copy = format!("{directory}/callgrind.{}.{}", self.exporter.id(), self.dumps);
             fs::write(copy, &profile).expect("KEEP names a directory");
         }
+
         let total = profile.lines().find_map(|line| line.strip_prefix("totals: ")?.trim().parse().ok());
         total.expect("the total in the profile")
     }

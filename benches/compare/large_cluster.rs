@@ -3,19 +3,14 @@
 
 use std::process::Command;
 use std::thread::sleep;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use crate::common::simulated_servers::Shape;
 use crate::measure::daemon::{Daemon, Form, sample};
 use crate::measure::exporter::{Pace, start_command};
 use crate::measure::fleet::start_fleet;
 
-/// The default settings.
-const PACE: Pace = Pace {
-    interval: Duration::from_secs(5),
-    timeout: Duration::from_secs(2),
-    slow_interval: Duration::from_secs(30),
-};
+const PACE: Pace = Pace::WITHOUT_REPEATED_COUNTS;
 const POLLS: u32 = 24;
 
 /// What one program costs.
@@ -35,28 +30,40 @@ pub(crate) fn measure(programs: &[String; 2]) -> [Cost; 2] {
         sleep((PACE.interval * 3 / 2).saturating_sub(started.elapsed()));
         exporter
     });
+
     // The first polls open connections, count keys and learn the layout of all replies.
     sleep(PACE.slow_interval * 2);
+
     let before = exporters.each_mut().map(read_totals);
     let started = Instant::now();
     for poll in 1..=POLLS {
         sleep((PACE.interval * poll).saturating_sub(started.elapsed()));
+
         // The last scrape is that of `read_totals`.
-        for exporter in exporters.iter_mut().filter(|_| poll < POLLS) {
-            exporter.metrics(Form::Prometheus);
+        if poll < POLLS {
+            for exporter in &mut exporters {
+                exporter.metrics(Form::Prometheus);
+            }
         }
     }
     let after = exporters.each_mut().map(read_totals);
+
     [0, 1].map(|index| {
-        let ((polls_before, seconds_before), (polls, seconds)) = (before[index], after[index]);
-        let cpu_ms = (seconds - seconds_before) / (polls - polls_before) * 1e3;
+        let seconds = after[index].cpu_seconds - before[index].cpu_seconds;
+        let polls = after[index].polls - before[index].polls;
+        let cpu_ms = seconds / polls * 1e3;
         Cost { cpu_ms, peak_mb: exporters[index].usage().peak_mb }
     })
 }
 
-/// Returns the number of polls and the CPU seconds so far.
-fn read_totals(exporter: &mut Daemon) -> (f64, f64) {
+/// What an exporter has done since its start.
+struct Totals {
+    polls: f64,
+    cpu_seconds: f64,
+}
+
+fn read_totals(exporter: &mut Daemon) -> Totals {
     let page = exporter.metrics(Form::Prometheus);
-    let seconds = exporter.usage().cpu_seconds;
-    (sample(&page.text(), "rediscluster_exporter_polls_total"), seconds)
+    let cpu_seconds = exporter.usage().cpu_seconds;
+    Totals { polls: sample(&page.text(), "rediscluster_exporter_polls_total"), cpu_seconds }
 }

@@ -14,7 +14,7 @@ use redis_cluster_exporter::commands::{COMMANDS, Frequency, Need};
 use crate::common::process_usage::Usage;
 use crate::common::real_servers::end;
 
-/// First argument of such a process.
+/// The first argument of a process that runs as a minimal client.
 const ARGUMENT: &str = "--query";
 
 /// Argument of the last PING: its reply ends the replies of a poll.
@@ -37,21 +37,22 @@ impl MinimalClient {
         }
     }
 
-    /// Runs such a client for `window`, and returns its CPU seconds per node and poll.
+    /// Runs this client for `window`, and returns its CPU seconds per node and poll.
     pub(crate) fn cost(self, nodes: &[String], interval: Duration, window: Duration) -> f64 {
         let mut command = Command::new(std::env::current_exe().expect("this executable"));
         command.args([ARGUMENT, self.name(), &interval.as_millis().to_string()]).args(nodes);
         let mut process = command.stdin(Stdio::null()).stdout(Stdio::piped()).spawn().expect("it starts");
+
         let cost = measure_cpu(&mut process, nodes.len() as f64, window);
         end(&mut process);
         cost
     }
 }
 
-/// Measures the process, which writes a byte in every poll.
+/// Returns the CPU seconds per node and poll of a process that writes a byte in every poll.
 fn measure_cpu(process: &mut Child, nodes: f64, window: Duration) -> f64 {
     let mut polls = process.stdout.take().expect("its output");
-    let mut until = |end: Instant| {
+    let mut count_polls_until = |end: Instant| {
         let mut seen = 0.0;
         while Instant::now() < end {
             polls.read_exact(&mut [0]).expect("a poll");
@@ -59,9 +60,10 @@ fn measure_cpu(process: &mut Child, nodes: f64, window: Duration) -> f64 {
         }
         seen
     };
-    until(Instant::now() + window / 10);
+
+    count_polls_until(Instant::now() + window / 10);
     let before = Usage::of(process.id()).cpu_seconds;
-    let seen = until(Instant::now() + window);
+    let seen = count_polls_until(Instant::now() + window);
     (Usage::of(process.id()).cpu_seconds - before) / seen / nodes
 }
 
@@ -71,9 +73,12 @@ pub(crate) fn run_if_requested() -> bool {
     if arguments.next().as_deref() != Some(ARGUMENT) {
         return false;
     }
+
     let how = arguments.next().expect("how");
     let interval = arguments.next().and_then(|millis| millis.parse().ok()).expect("milliseconds");
-    let (interval, nodes) = (Duration::from_millis(interval), arguments.collect::<Vec<_>>());
+    let interval = Duration::from_millis(interval);
+    let nodes: Vec<String> = arguments.collect();
+
     if how == MinimalClient::Library.name() {
         by_library(&nodes, interval);
     } else {
@@ -96,8 +101,12 @@ fn commands() -> redis::Pipeline {
         .filter(|command| command.frequency == Frequency::EveryPoll && command.need == Need::Required)
     {
         let (name, words) = command.args.split_first().expect("a command");
-        words.iter().fold(commands.cmd(name), redis::Pipeline::arg);
+        commands.cmd(name);
+        for word in words {
+            commands.arg(word);
+        }
     }
+
     commands.cmd("PING").arg(END_MARK);
     commands
 }
@@ -108,9 +117,13 @@ fn by_sockets(nodes: &[String], interval: Duration) {
         nodes.iter().map(|node| TcpStream::connect(node).expect(node)).collect();
     let mut buffer = vec![0; 256 << 10];
     let end = format!("{END_MARK}\r\n");
+
     while report_poll() {
         let begun = Instant::now();
-        streams.iter_mut().for_each(|stream| stream.write_all(&request).expect("it is sent"));
+        for stream in &mut streams {
+            stream.write_all(&request).expect("it is sent");
+        }
+
         for stream in &mut streams {
             let mut read = 0;
             while !buffer[..read].ends_with(end.as_bytes()) {
@@ -119,6 +132,7 @@ fn by_sockets(nodes: &[String], interval: Duration) {
                 read += more;
             }
         }
+
         sleep(interval.saturating_sub(begun.elapsed()));
     }
 }
@@ -131,11 +145,13 @@ fn by_library(nodes: &[String], interval: Duration) {
             client.get_multiplexed_async_connection().await.expect("a connection")
         };
         let mut connections = join_all(nodes.iter().map(connect)).await;
+
         let commands = commands();
         let query = async |connection: &mut MultiplexedConnection| {
             let replies: Vec<redis::Value> = commands.query_async(connection).await.expect("replies");
             drop(replies);
         };
+
         let mut ticks = tokio::time::interval(interval);
         while report_poll() {
             ticks.tick().await;

@@ -31,7 +31,7 @@ pub(crate) struct Client {
 pub(crate) enum Form {
     /// No special headers.
     Plain,
-    /// Those of Prometheus: OpenMetrics preferred to text, with gzip.
+    /// The headers of Prometheus: OpenMetrics preferred to text, with gzip.
     Prometheus,
 }
 
@@ -47,7 +47,6 @@ impl Form {
     }
 }
 
-/// A response.
 pub(crate) struct Page {
     /// The body as received.
     pub(crate) body: Vec<u8>,
@@ -82,6 +81,7 @@ impl Daemon {
         let mut command = command(&dir, &address);
         let child = command.stdout(Stdio::null()).stderr(log).spawn().expect("the program starts");
         let mut this = Self { child, dir, client: Client { address, http: None } };
+
         let until = Instant::now() + within;
         while this.client.get(ready, Form::Plain).is_none() {
             assert!(Instant::now() < until, "not ready within {within:?}:\n{}", this.log());
@@ -90,22 +90,21 @@ impl Daemon {
         this
     }
 
-    /// Its process id.
     pub(crate) fn id(&self) -> u32 {
         self.child.id()
     }
 
-    /// Its log so far.
+    /// What the program has written to standard error so far.
     pub(crate) fn log(&self) -> String {
         fs::read_to_string(self.dir.path().join("log")).unwrap_or_default()
     }
 
-    /// Resources that it has used so far.
+    /// The resources that the program has used so far.
     pub(crate) fn usage(&self) -> Usage {
         Usage::of(self.child.id())
     }
 
-    /// Resets its peak memory.
+    /// Resets the peak memory of the program.
     pub(crate) fn forget_peak(&self) {
         process_usage::forget_peak(self.child.id());
     }
@@ -121,14 +120,14 @@ impl Daemon {
         Client { address: self.client.address.clone(), http: None }
     }
 
-    /// `/metrics`.
+    /// Fetches `/metrics`.
     pub(crate) fn metrics(&mut self, form: Form) -> Page {
         self.page("/metrics", form)
     }
 }
 
 impl Client {
-    /// `None` without a complete response with code 200; the next request then uses a new connection.
+    /// Fetches a page. Returns `None` without a complete response with code 200; the next request then uses a new connection.
     pub(crate) fn get(&mut self, path: &str, form: Form) -> Option<Page> {
         let page = self.try_get(path, form);
         if page.is_none() {
@@ -144,13 +143,17 @@ impl Client {
             stream.set_read_timeout(Some(Duration::from_secs(60))).ok()?;
             self.http = Some(BufReader::new(stream));
         }
+
         let http = self.http.as_mut()?;
         let request = format!("GET {path} HTTP/1.1\r\nHost: {}\r\n{}\r\n", self.address, form.headers());
         http.get_mut().write_all(request.as_bytes()).ok()?;
+
         let mut line = String::new();
         http.read_line(&mut line).ok()?;
         let is_ok = line.split(' ').nth(1) == Some("200");
-        let (mut length, mut gzipped) = (None, false);
+
+        let mut length = None;
+        let mut gzipped = false;
         loop {
             line.clear();
             http.read_line(&mut line).ok()?;
@@ -160,6 +163,7 @@ impl Client {
             }
             gzipped |= name.eq_ignore_ascii_case("content-encoding") && value == "gzip";
         }
+
         let body = match length {
             Some(length) => {
                 let mut body = vec![0; length];
@@ -180,10 +184,12 @@ fn chunks(http: &mut BufReader<TcpStream>) -> Option<Vec<u8>> {
         line.clear();
         http.read_line(&mut line).ok()?;
         let length = usize::from_str_radix(line.trim_end(), 16).ok()?;
+
         let begins = body.len();
         body.resize(begins + length + 2, 0);
         http.read_exact(&mut body[begins..]).ok()?;
         body.truncate(begins + length);
+
         if length == 0 {
             return Some(body);
         }

@@ -15,7 +15,12 @@ pub(crate) struct Pace {
     pub(crate) timeout: Duration,
     /// Time between two slow polls.
     pub(crate) slow_interval: Duration,
+    /// Time between two counts of the keys in all slots of a primary.
+    pub(crate) sweep_interval: Duration,
 }
+
+/// A `sweep_interval` that no benchmark reaches. A second count of the keys would fall into some short measurements, and not into others.
+pub(crate) const COUNT_KEYS_ONCE: Duration = Duration::from_secs(3600);
 
 impl Pace {
     /// The defaults of the exporter.
@@ -23,7 +28,12 @@ impl Pace {
         interval: Duration::from_secs(5),
         timeout: Duration::from_secs(2),
         slow_interval: Duration::from_secs(30),
+        sweep_interval: Duration::from_secs(300),
     };
+
+    /// The defaults for a measurement that is shorter than the time between two counts of the keys.
+    pub(crate) const WITHOUT_REPEATED_COUNTS: Self =
+        Self { sweep_interval: COUNT_KEYS_ONCE, ..Self::DEFAULT };
 }
 
 /// The path of the measured program: that in `RCE_PROGRAM`, else the one that Cargo has built.
@@ -57,14 +67,14 @@ fn start_with_config(mut command: Command, config: &str) -> Daemon {
     Daemon::start(command, "/-/ready", Duration::from_secs(300))
 }
 
-/// Keys are counted only at the start, so that a second count does not fall into some measurements and not into others.
 fn config(clusters: &[(String, String)], pace: Pace) -> String {
     let millis = |duration: Duration| format!("{}ms", duration.as_millis());
     let mut text = format!(
-        "poll:\n  interval: {}\n  timeout: {}\n  slow_interval: {}\n  sweep_interval: 1h\nclusters:\n",
+        "poll:\n  interval: {}\n  timeout: {}\n  slow_interval: {}\n  sweep_interval: {}\nclusters:\n",
         millis(pace.interval),
         millis(pace.timeout),
-        millis(pace.slow_interval)
+        millis(pace.slow_interval),
+        millis(pace.sweep_interval)
     );
     for (name, seed) in clusters {
         text += &format!("  - name: {name}\n    seeds: [\"{seed}\"]\n");

@@ -12,10 +12,11 @@ pub(crate) struct Line {
     pub(crate) dashed: bool,
 }
 
-/// A chart.
 pub(crate) struct Plot {
     pub(crate) title: &'static str,
+    /// The label of the x axis.
     pub(crate) across: &'static str,
+    /// The label of the y axis.
     pub(crate) up: &'static str,
     pub(crate) lines: Vec<Line>,
 }
@@ -39,9 +40,11 @@ struct Axis {
 impl Axis {
     /// Covers all values, from the next lower to the next higher step (1, 2 or 5 times a power of ten).
     fn over(values: impl Iterator<Item = f64> + Clone, from: f64, to: f64) -> Self {
-        let (low, high) = (values.clone().fold(f64::MAX, f64::min), values.fold(0.0, f64::max));
-        let low = steps(low / 10.0, low).last().copied().unwrap_or(low);
-        let high = steps(high, high * 10.0).first().copied().unwrap_or(high);
+        let smallest = values.clone().fold(f64::MAX, f64::min);
+        let largest = values.fold(0.0, f64::max);
+
+        let low = steps(smallest / 10.0, smallest).last().copied().unwrap_or(smallest);
+        let high = steps(largest, largest * 10.0).first().copied().unwrap_or(largest);
         Self { low, high, from, to }
     }
 
@@ -77,17 +80,21 @@ impl Plot {
         let [left, right, above, below] = MARGIN;
         let x = Axis::over(points().map(|point| point.0), left, WIDTH - right);
         let y = Axis::over(points().map(|point| point.1), HEIGHT - below, above);
+
         let mut svg = format!(
             "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {WIDTH} {HEIGHT}\" font-family=\"sans-serif\" \
              font-size=\"13\" role=\"img\" aria-label=\"{}\">\n<rect width=\"100%\" height=\"100%\" fill=\"#ffffff\"/>\n",
             self.title
         );
+
         let middle = f64::midpoint(x.from, x.to);
         text(&mut svg, left, 26.0, "font-size=\"15\" font-weight=\"bold\"", self.title);
         text(&mut svg, middle, HEIGHT - 12.0, "text-anchor=\"middle\"", self.across);
-        let (at, centre) = (18.0, f64::midpoint(y.from, y.to));
+        let at = 18.0;
+        let centre = f64::midpoint(y.from, y.to);
         let turned = format!("text-anchor=\"middle\" transform=\"rotate(-90 {at} {centre})\"");
         text(&mut svg, at, centre, &turned, self.up);
+
         for tick in x.ticks() {
             rule(&mut svg, (x.at(tick), y.from), (x.at(tick), y.to));
             text(&mut svg, x.at(tick), y.from + 18.0, "text-anchor=\"middle\"", &short(tick));
@@ -96,6 +103,7 @@ impl Plot {
             rule(&mut svg, (x.from, y.at(tick)), (x.to, y.at(tick)));
             text(&mut svg, x.from - 8.0, y.at(tick) + 4.0, "text-anchor=\"end\"", &short(tick));
         }
+
         let mut colours = COLOURS.iter().cycle();
         let mut names = Vec::new();
         for line in &self.lines {
@@ -104,6 +112,7 @@ impl Plot {
             draw(&mut svg, &places, colour, line.dashed);
             names.extend(places.last().map(|last| (last.1, colour, line.name.as_str())));
         }
+
         name_lines(&mut svg, x.to + 12.0, names);
         svg + "</svg>\n"
     }
@@ -115,7 +124,12 @@ fn draw(svg: &mut String, places: &[(f64, f64)], colour: &str, dashed: bool) {
     let path = path.join(" ");
     writeln!(svg, "<polyline points=\"{path}\" fill=\"none\" stroke=\"{colour}\" stroke-width=\"2\"{dash}/>")
         .expect("a string");
-    for (x, y) in places.iter().filter(|_| !dashed) {
+
+    if dashed {
+        return;
+    }
+
+    for (x, y) in places {
         writeln!(svg, "<circle cx=\"{x:.1}\" cy=\"{y:.1}\" r=\"3.5\" fill=\"{colour}\"/>").expect("a string");
     }
 }

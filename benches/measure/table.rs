@@ -18,10 +18,11 @@ impl Table {
         self.0.push(cells.to_vec());
     }
 
-    /// Prints it in aligned columns.
+    /// Prints the table in aligned columns.
     pub(crate) fn print(&self) {
         let width = |column: usize| self.0.iter().map(|row| row[column].chars().count()).max().unwrap_or(0);
         let widths: Vec<usize> = (0..self.0[0].len()).map(width).collect();
+
         for row in &self.0 {
             let mut cells = row.iter().zip(&widths);
             let first = cells.next().map(|(cell, width)| format!("{cell:<width$}"));
@@ -31,7 +32,7 @@ impl Table {
         println!();
     }
 
-    /// Formats it as Markdown.
+    /// Formats the table as Markdown.
     pub(crate) fn markdown(&self) -> String {
         let line = |cells: &[String]| format!("| {} |\n", cells.join(" | "));
         let rule = format!("|{}\n", "---|".repeat(self.0[0].len()));
@@ -65,10 +66,13 @@ pub(crate) fn updates() -> bool {
 
 /// Writes `text` into the page, between the marks of `section`.
 pub(crate) fn publish(section: &str, text: &str) {
-    let (begins, ends) = (format!("<!-- measured: {section} -->\n"), format!("<!-- end: {section} -->"));
+    let begins = format!("<!-- measured: {section} -->\n");
+    let ends = format!("<!-- end: {section} -->");
+
     let document = fs::read_to_string(DOCUMENT).expect("the document");
     let (before, rest) = document.split_once(&begins).unwrap_or_else(|| panic!("no {begins} in {DOCUMENT}"));
     let after = rest.split_once(&ends).unwrap_or_else(|| panic!("no {ends} in {DOCUMENT}")).1;
+
     fs::write(DOCUMENT, format!("{before}{begins}\n{text}\n{ends}{after}")).expect("written");
     println!("wrote {section} into {DOCUMENT}");
 }

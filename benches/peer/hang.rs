@@ -4,13 +4,14 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use crate::common::real_servers::Cluster;
-use crate::measure::daemon::{Form, quantile};
-use crate::measure::exporter::{self, Pace};
+use crate::measure::daemon::{Daemon, Form, quantile};
+use crate::measure::exporter::{self, COUNT_KEYS_ONCE, Pace};
 
 const PACE: Pace = Pace {
     interval: Duration::from_secs(2),
     timeout: Duration::from_secs(1),
     slow_interval: Duration::from_secs(12),
+    sweep_interval: COUNT_KEYS_ONCE,
 };
 /// Time between two scrapes: covers several polls, and some scrapes arrive in the middle of one.
 const SCRAPE_INTERVAL: Duration = Duration::from_millis(5);
@@ -35,22 +36,29 @@ pub(crate) fn measure(short: bool) -> HangResults {
     let scrapes = if short { 300 } else { 3000 };
     let cluster = Cluster::of(3, 1).node_timeout_ms(60_000).boot();
     let mut exporter = exporter::start(&[("default".to_owned(), cluster.primary(0).to_owned())], PACE);
-    let mut scrape = || {
-        let mut took: Vec<f64> = (0..scrapes)
-            .map(|_| {
-                sleep(SCRAPE_INTERVAL);
-                let begun = Instant::now();
-                exporter.metrics(Form::Prometheus);
-                begun.elapsed().as_secs_f64() * 1e3
-            })
-            .collect();
-        took.sort_by(f64::total_cmp);
-        ResponseTimes { p50: quantile(&took, 0.5), p99: quantile(&took, 0.99), max: quantile(&took, 1.0) }
-    };
-    let healthy = scrape();
+    let healthy = measure_scrapes(&mut exporter, scrapes);
+
     let hung = [cluster.primary(1), cluster.replica(2)];
-    hung.iter().for_each(|node| cluster.stop(node));
-    let hanging = scrape();
-    hung.iter().for_each(|node| cluster.resume(node));
+    for node in hung {
+        cluster.stop(node);
+    }
+    let hanging = measure_scrapes(&mut exporter, scrapes);
+
+    for node in hung {
+        cluster.resume(node);
+    }
     HangResults { scrapes, healthy, hanging }
+}
+
+fn measure_scrapes(exporter: &mut Daemon, scrapes: usize) -> ResponseTimes {
+    let mut took = Vec::new();
+    for _ in 0..scrapes {
+        sleep(SCRAPE_INTERVAL);
+        let begun = Instant::now();
+        exporter.metrics(Form::Prometheus);
+        took.push(begun.elapsed().as_secs_f64() * 1e3);
+    }
+
+    took.sort_by(f64::total_cmp);
+    ResponseTimes { p50: quantile(&took, 0.5), p99: quantile(&took, 0.99), max: quantile(&took, 1.0) }
 }

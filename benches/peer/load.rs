@@ -1,5 +1,5 @@
-//! Sends the traffic of an application to a cluster: 60 different commands, of which a few fail all the time. Both exporters have
-//! more to read then, and this exporter queries `INFO commandstats` in every poll.
+//! The traffic of an application: 60 different commands, and one more that always fails. Both exporters have more to read from servers
+//! that have run many commands, and this exporter queries `INFO commandstats` in every poll while a command fails.
 
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpStream;
@@ -76,30 +76,65 @@ const COMMANDS: [&str; 60] = [
 const FAILING: &str = "LLEN K:s:0";
 /// How many different numbers `N` stands for.
 const NUMBERS: usize = 50;
-/// Time after which all commands are sent again.
+/// Time after which the application sends all commands again.
 const PAUSE: Duration = Duration::from_millis(500);
+/// Time between two failing commands without the application. Each poll of 5 s then sees a new error.
+const FAILURE_PAUSE: Duration = Duration::from_millis(2500);
 
-/// Sends the commands to every node until the returned value is dropped. Replicas redirect the writes.
-pub(crate) fn start_application(cluster: &Cluster) -> Sender<()> {
-    let mut nodes = Vec::new();
-    for node in cluster.nodes() {
-        let mut server = BufReader::new(TcpStream::connect(node).expect("a connection"));
-        send(&mut server, &["READONLY"], "", 0);
-        nodes.push((server, find_key(cluster, node)));
-    }
-    let (stop, stopped) = channel();
-    spawn(move || {
-        for number in (0..NUMBERS).cycle() {
-            for (server, key) in &mut nodes {
-                send(server, &COMMANDS, key, number);
-                send(server, &[FAILING], key, number);
-            }
-            if stopped.recv_timeout(PAUSE) != Err(RecvTimeoutError::Timeout) {
-                return;
-            }
+/// A connection to each node, with a hash tag of the node's shard.
+struct Application(Vec<(BufReader<TcpStream>, String)>);
+
+impl Application {
+    fn connect(cluster: &Cluster) -> Self {
+        let mut nodes = Vec::new();
+        for node in cluster.nodes() {
+            let mut server = BufReader::new(TcpStream::connect(node).expect("a connection"));
+            send(&mut server, &["READONLY"], "", 0);
+            nodes.push((server, find_key(cluster, node)));
         }
-    });
-    stop
+        Self(nodes)
+    }
+
+    /// Replicas redirect the writes among the commands.
+    fn send_to_all(&mut self, commands: &[&str], number: usize) {
+        for (server, key) in &mut self.0 {
+            send(server, commands, key, number);
+        }
+    }
+
+    /// Sends the commands after each pause, until the returned value is dropped.
+    fn repeat(mut self, commands: Vec<&'static str>, pause: Duration) -> Sender<()> {
+        let (stop, stopped) = channel();
+        spawn(move || {
+            for number in (0..NUMBERS).cycle() {
+                self.send_to_all(&commands, number);
+
+                let waited = stopped.recv_timeout(pause);
+                if waited != Err(RecvTimeoutError::Timeout) {
+                    return;
+                }
+            }
+        });
+        stop
+    }
+}
+
+/// Sends all commands to every node, again and again, until the returned value is dropped.
+pub(crate) fn start_application(cluster: &Cluster) -> Sender<()> {
+    Application::connect(cluster).repeat([&COMMANDS[..], &[FAILING]].concat(), PAUSE)
+}
+
+/// Leaves the keys and the statistics of the application on the servers.
+pub(crate) fn run_application_once(cluster: &Cluster) {
+    let mut application = Application::connect(cluster);
+    for number in 0..NUMBERS {
+        application.send_to_all(&COMMANDS, number);
+    }
+}
+
+/// Sends only the failing command, and rarely, until the returned value is dropped. It needs the keys of the application.
+pub(crate) fn start_failing_client(cluster: &Cluster) -> Sender<()> {
+    Application::connect(cluster).repeat(vec![FAILING], FAILURE_PAUSE)
 }
 
 /// Finds a hash tag of the shard of a node.
@@ -109,6 +144,7 @@ fn find_key(cluster: &Cluster, node: &str) -> String {
         let primary = cluster.nodes().iter().find(|other| cluster.myself(other)[0] == own[3]);
         return find_key(cluster, primary.expect("a primary"));
     }
+
     let (first, last) = own[8].split_once('-').expect("a range of slots");
     let range = first.parse::<u16>().expect("a slot")..=last.parse().expect("a slot");
     let mut tags = (0..).map(|n| format!("{{{n}}}"));
@@ -126,9 +162,18 @@ fn send(server: &mut BufReader<TcpStream>, commands: &[&str], key: &str, number:
         let (name, arguments) = command.split_once(' ').unwrap_or((command, ""));
         text += &format!("{name} {}\r\n", arguments.replace('K', key).replace('N', &number.to_string()));
     }
-    if server.get_mut().write_all(text.as_bytes()).is_ok() {
-        commands.iter().try_for_each(|_| skip_reply(server));
+
+    let written = server.get_mut().write_all(text.as_bytes());
+    if written.is_ok() {
+        skip_replies(server, commands.len());
     }
+}
+
+fn skip_replies(server: &mut impl BufRead, count: usize) -> Option<()> {
+    for _ in 0..count {
+        skip_reply(server)?;
+    }
+    Some(())
 }
 
 fn skip_reply(server: &mut impl BufRead) -> Option<()> {
@@ -137,7 +182,7 @@ fn skip_reply(server: &mut impl BufRead) -> Option<()> {
     let (kind, number) = head.trim_end().split_at_checked(1)?;
     match (kind, number.parse::<usize>()) {
         ("$", Ok(length)) => server.read_exact(&mut vec![0; length + 2]).ok(),
-        ("*", Ok(length)) => (0..length).try_for_each(|_| skip_reply(server)),
+        ("*", Ok(length)) => skip_replies(server, length),
         _ => Some(()),
     }
 }

@@ -4,23 +4,39 @@ use std::process::Command;
 use std::thread::{scope, sleep};
 use std::time::{Duration, Instant};
 
+use super::twin_clusters::TwinClusters;
 use crate::common::real_servers::Cluster;
 use crate::measure::daemon::{Client, Daemon, Form, Page, quantile, sample, series};
 use crate::measure::exporter::{self, Pace};
-use crate::measure::servers::{Servers, Spent};
+use crate::measure::servers::Spent;
 
 /// A pass has all PINGs between two polls. The exporter is scraped as often as it polls.
 const PACE: Pace = Pace::DEFAULT;
 /// How often all nodes are scraped at once.
 const BURSTS: usize = 3;
 
-/// A measured program.
+/// The number of passes that are measured for each program.
+#[derive(Clone, Copy)]
+pub(crate) struct Passes {
+    this_exporter: u32,
+    others: u32,
+}
+
+impl Passes {
+    /// The passes of this exporter fill the time between two counts of the keys, so they include each slot once.
+    pub(crate) const FULL: Self =
+        Self { this_exporter: (PACE.sweep_interval.as_secs() / PACE.interval.as_secs()) as u32, others: 12 };
+    pub(crate) const SHORT: Self = Self { this_exporter: 3, others: 2 };
+}
+
 #[derive(Clone, Debug)]
 pub(crate) enum MeasuredProgram {
-    /// redis_exporter with these flags.
-    RedisExporter { program: String, flags: Vec<String> },
-    /// This exporter.
+    /// The passes only wait. Their figures for the servers show the error of the method.
+    Nothing,
     ThisExporter,
+    /// redis_exporter, with the path of its program.
+    Peer(String),
+    PeerWithoutHistograms(String),
 }
 
 /// Cost of one pass. Values of servers are per node.
@@ -42,101 +58,92 @@ pub(crate) struct PassCost {
     pub(crate) bytes_in: f64,
     pub(crate) bytes_out: f64,
     pub(crate) connections: f64,
+    /// The slots whose keys were counted, in all passes and on all servers together.
+    pub(crate) counted_slots: f64,
+}
+
+impl PassCost {
+    /// The cost for a server, if all servers together have spent this much in so many passes.
+    fn from_servers(spent: &Spent, nodes: usize, passes: f64) -> Self {
+        let node_passes = passes * nodes as f64;
+        Self {
+            server_cpu_ms: spent.cpu_seconds * 1e3 / node_passes,
+            in_commands_ms: spent.command_seconds * 1e3 / node_passes,
+            commands: spent.commands / node_passes,
+            bytes_in: spent.bytes_in / node_passes,
+            bytes_out: spent.bytes_out / node_passes,
+            connections: spent.connections / node_passes,
+            counted_slots: spent.counted_slots,
+            ..Self::default()
+        }
+    }
 }
 
 impl MeasuredProgram {
-    pub(crate) fn peer(program: &str, flags: &[&str]) -> Self {
-        let flags = flags.iter().map(|flag| (*flag).to_owned()).collect();
-        Self::RedisExporter { program: program.to_owned(), flags }
-    }
+    pub(crate) const WITHOUT_HISTOGRAMS: &str = "--exclude-latency-histogram-metrics";
 
     pub(crate) fn name(&self) -> &'static str {
         match self {
-            Self::RedisExporter { flags, .. } if flags.is_empty() => "redis_exporter",
-            Self::RedisExporter { .. } => "without latency histograms",
+            Self::Nothing => "no exporter",
             Self::ThisExporter => "this exporter",
+            Self::Peer(_) => "redis_exporter",
+            Self::PeerWithoutHistograms(_) => "without latency histograms",
         }
     }
 
-    /// Starts the program, waits until it has warmed up, measures this number of passes, and ends it.
-    pub(crate) fn measure(
-        &self,
-        cluster: &Cluster,
-        servers: &mut Servers,
-        idle: &Spent,
-        passes: u32,
-    ) -> PassCost {
-        let mut daemon = self.start(cluster);
-        let paths = self.paths(cluster);
-        let all = |daemon: &mut Daemon| -> Vec<Page> {
-            paths.iter().map(|path| daemon.page(path, Form::Prometheus)).collect()
+    /// Starts the program, waits until it has warmed up, measures its passes, and ends it.
+    pub(crate) fn measure(&self, clusters: &mut TwinClusters, passes: Passes) -> PassCost {
+        let nodes = clusters.watched.nodes().len();
+        let paths = self.paths(&clusters.watched);
+        let is_ours = matches!(self, Self::ThisExporter);
+        let passes = if is_ours { passes.this_exporter } else { passes.others };
+
+        let Some(mut daemon) = self.start(&clusters.watched) else {
+            let spent = clusters.measure_extra_load(|| sleep(PACE.interval * passes));
+            return PassCost::from_servers(&spent, nodes, passes.into());
         };
-        let first = all(&mut daemon);
-        let series = first.iter().map(|page| series(&page.text())).sum::<usize>();
-        let bytes = first.iter().map(|page| page.body.len()).sum::<usize>();
-        drop(first);
-        all(&mut daemon);
-        if matches!(self, Self::ThisExporter) {
+
+        scrape(&mut daemon, &paths);
+        if is_ours {
             sleep(PACE.slow_interval + PACE.interval / 2);
         }
-        let polls = |daemon: &mut Daemon| match self {
-            Self::RedisExporter { .. } => 0.0,
-            Self::ThisExporter => {
-                sample(&daemon.metrics(Form::Plain).text(), "rediscluster_exporter_polls_total")
-            }
-        };
-        let (mut walls, before) = (Vec::new(), polls(&mut daemon));
-        let cpu = daemon.usage().cpu_seconds;
-        let begun = Instant::now();
-        let spent = servers.over(|| {
-            for pass in 1..=passes {
-                if matches!(self, Self::ThisExporter) {
-                    sleep((PACE.interval * pass).saturating_sub(begun.elapsed()));
-                }
-                let begun = Instant::now();
-                all(&mut daemon);
-                walls.push(begun.elapsed().as_secs_f64() * 1e3);
-            }
-        });
+
+        // redis_exporter works only when it is scraped, so its passes need no pause.
+        let interval = if is_ours { PACE.interval } else { Duration::ZERO };
+        let polls_before = is_ours.then(|| count_polls(&mut daemon));
+        let cpu_before = daemon.usage().cpu_seconds;
+        let mut durations_ms = Vec::new();
+        let spent =
+            clusters.measure_extra_load(|| durations_ms = run_passes(&mut daemon, &paths, passes, interval));
         let usage = daemon.usage();
-        let made = match self {
-            Self::RedisExporter { .. } => f64::from(passes),
-            Self::ThisExporter => polls(&mut daemon) - before,
+
+        let made = match polls_before {
+            Some(before) => count_polls(&mut daemon) - before,
+            None => f64::from(passes),
         };
         assert!(made >= 1.0, "no pass was made:\n{}", daemon.log());
+
+        let pages = scrape(&mut daemon, &paths);
         scrape_all_at_once(&daemon, &paths);
-        walls.sort_by(f64::total_cmp);
-        let share = spent.seconds / idle.seconds;
-        let node_passes = made * cluster.nodes().len() as f64;
-        let per_node = |of: fn(&Spent) -> f64| (of(&spent) - of(idle) * share) / node_passes;
         PassCost {
-            cpu_ms: (usage.cpu_seconds - cpu) / made * 1e3,
-            wall_ms: quantile(&walls, 0.5),
+            cpu_ms: (usage.cpu_seconds - cpu_before) / made * 1e3,
+            wall_ms: quantile(&durations_ms, 0.5),
             peak_mb: usage.peak_mb,
             burst_peak_mb: daemon.usage().peak_mb,
-            series: series as f64,
-            bytes: bytes as f64,
-            server_cpu_ms: per_node(|spent| spent.cpu_seconds) * 1e3,
-            in_commands_ms: per_node(|spent| spent.command_seconds) * 1e3,
-            commands: per_node(|spent| spent.commands),
-            bytes_in: per_node(|spent| spent.bytes_in),
-            bytes_out: per_node(|spent| spent.bytes_out),
-            connections: per_node(|spent| spent.connections),
+            series: pages.iter().map(|page| series(&page.text())).sum::<usize>() as f64,
+            bytes: pages.iter().map(|page| page.body.len()).sum::<usize>() as f64,
+            ..PassCost::from_servers(&spent, nodes, made)
         }
     }
 
-    fn start(&self, cluster: &Cluster) -> Daemon {
+    fn start(&self, cluster: &Cluster) -> Option<Daemon> {
         let seed = cluster.primary(0);
         match self {
-            Self::ThisExporter => exporter::start(&[("default".to_owned(), seed.to_owned())], PACE),
-            Self::RedisExporter { program, flags } => {
-                let command = |_: &tempfile::TempDir, address: &str| {
-                    let mut command = Command::new(program);
-                    command.env_clear().arg(format!("--web.listen-address={address}"));
-                    command.arg(format!("--redis.addr=redis://{seed}")).arg("--is-cluster").args(flags);
-                    command
-                };
-                Daemon::start(command, "/health", Duration::from_secs(20))
+            Self::Nothing => None,
+            Self::ThisExporter => Some(exporter::start(&[("default".to_owned(), seed.to_owned())], PACE)),
+            Self::Peer(program) => Some(start_peer(program, seed, &[])),
+            Self::PeerWithoutHistograms(program) => {
+                Some(start_peer(program, seed, &[Self::WITHOUT_HISTOGRAMS]))
             }
         }
     }
@@ -144,12 +151,52 @@ impl MeasuredProgram {
     /// The paths to fetch in one pass.
     fn paths(&self, cluster: &Cluster) -> Vec<String> {
         match self {
+            Self::Nothing => Vec::new(),
             Self::ThisExporter => vec!["/metrics".to_owned()],
-            Self::RedisExporter { .. } => {
+            Self::Peer(_) | Self::PeerWithoutHistograms(_) => {
                 cluster.nodes().iter().map(|node| format!("/scrape?target=redis://{node}")).collect()
             }
         }
     }
+}
+
+fn start_peer(program: &str, seed: &str, flags: &[&str]) -> Daemon {
+    let command = |_: &tempfile::TempDir, address: &str| {
+        let mut command = Command::new(program);
+        command.env_clear().arg(format!("--web.listen-address={address}"));
+        command.arg(format!("--redis.addr=redis://{seed}")).arg("--is-cluster").args(flags);
+        command
+    };
+    Daemon::start(command, "/health", Duration::from_secs(20))
+}
+
+fn count_polls(exporter: &mut Daemon) -> f64 {
+    sample(&exporter.metrics(Form::Plain).text(), "rediscluster_exporter_polls_total")
+}
+
+/// Scrapes all paths once in each interval. Returns how long that took each time, in ascending milliseconds.
+fn run_passes(daemon: &mut Daemon, paths: &[String], passes: u32, interval: Duration) -> Vec<f64> {
+    let started = Instant::now();
+    let mut durations = Vec::new();
+    for pass in 1..=passes {
+        sleep((interval * pass).saturating_sub(started.elapsed()));
+
+        let pass_started = Instant::now();
+        scrape(daemon, paths);
+        durations.push(pass_started.elapsed().as_secs_f64() * 1e3);
+    }
+
+    durations.sort_by(f64::total_cmp);
+    durations
+}
+
+/// Fetches the paths one after the other.
+fn scrape(daemon: &mut Daemon, paths: &[String]) -> Vec<Page> {
+    let mut pages = Vec::new();
+    for path in paths {
+        pages.push(daemon.page(path, Form::Prometheus));
+    }
+    pages
 }
 
 /// Fetches all paths at once, each on a connection of its own.

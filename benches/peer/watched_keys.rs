@@ -13,7 +13,7 @@ use crate::measure::daemon::{Daemon, Form};
 use crate::measure::exporter::{self, Pace};
 use crate::measure::table::{Table, figure};
 
-const PACE: Pace = Pace::DEFAULT;
+const PACE: Pace = Pace::WITHOUT_REPEATED_COUNTS;
 const KEYS: usize = 100;
 /// Every fifth key is a stream with two groups. Of the others, a quarter does not exist.
 const FILL_SCRIPT: &str = "local kind = ARGV[1] % 5 \

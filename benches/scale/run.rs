@@ -15,17 +15,16 @@ const POLLS: u32 = 6;
 /// Results for one size.
 pub(crate) struct SizeResults {
     pub(crate) shape: Shape,
-    /// Without scrapes.
     pub(crate) without_scrapes: UsageWindow,
-    /// With one scrape per poll interval.
+    /// The usage with one scrape per poll interval.
     pub(crate) with_scrapes: UsageWindow,
     /// Median response time of `/metrics` in seconds, until the last byte.
     pub(crate) scrape: f64,
-    /// Duration of a poll in seconds: median and maximum over clusters and polls.
-    pub(crate) poll_duration: (f64, f64),
+    /// Median duration of a poll in seconds, over all clusters and polls.
+    pub(crate) poll_duration: f64,
     pub(crate) series: usize,
-    /// Size of `/metrics`, uncompressed and compressed.
-    pub(crate) bytes: (usize, usize),
+    /// Size of the compressed response of `/metrics`.
+    pub(crate) compressed_bytes: usize,
 }
 
 /// Resource usage of the exporter in a time span.
@@ -80,9 +79,11 @@ pub(crate) fn run(shape: Shape, pace: Pace) -> SizeResults {
     let mut exporter = exporter::start(&clusters, pace);
     // The first polls open connections and learn the layout of all replies.
     sleep(pace.slow_interval + pace.interval / 2);
+
     let window = pace.interval * POLLS;
     let alone = measure(&mut exporter, &fleet, |_| sleep(window));
     assert!(alone.polls >= 1.0, "no poll in {window:?}:\n{}", exporter.log());
+
     let mut scrapes = vec![scrape(&mut exporter)];
     let scraped = measure(&mut exporter, &fleet, |exporter| {
         let begun = Instant::now();
@@ -91,6 +92,7 @@ pub(crate) fn run(shape: Shape, pace: Pace) -> SizeResults {
             scrapes.push(scrape(exporter));
         }
     });
+
     // Skip the first scrape, which allocates the buffers.
     scrapes.remove(0);
     let ascending = |mut values: Vec<f64>| {
@@ -98,29 +100,37 @@ pub(crate) fn run(shape: Shape, pace: Pace) -> SizeResults {
         values
     };
     let took = ascending(scrapes.iter().map(|scrape| scrape.took).collect());
-    let walls = ascending(scrapes.iter().flat_map(|scrape| scrape.walls.clone()).collect());
+    let poll_durations = ascending(scrapes.iter().flat_map(|scrape| scrape.poll_durations.clone()).collect());
     let last = scrapes.pop().expect("a scrape");
+
     SizeResults {
         shape,
         without_scrapes: alone,
         with_scrapes: scraped,
         scrape: quantile(&took, 0.5),
-        poll_duration: (quantile(&walls, 0.5), quantile(&walls, 1.0)),
+        poll_duration: quantile(&poll_durations, 0.5),
         series: last.series,
-        bytes: last.bytes,
+        compressed_bytes: last.compressed_bytes,
     }
 }
 
 /// Resource usage of the exporter while `during` runs.
 fn measure(exporter: &mut Daemon, fleet: &Fleet, during: impl FnOnce(&mut Daemon)) -> UsageWindow {
     exporter.forget_peak();
-    let (cpu, before, begun) = (exporter.usage().cpu_seconds, fleet.heard_by_all(), Instant::now());
+    let cpu_before = exporter.usage().cpu_seconds;
+    let before = fleet.heard_by_all();
+    let begun = Instant::now();
+
     during(exporter);
-    let (usage, seconds, after) = (exporter.usage(), begun.elapsed().as_secs_f64(), fleet.heard_by_all());
+
+    let usage = exporter.usage();
+    let seconds = begun.elapsed().as_secs_f64();
+    let after = fleet.heard_by_all();
+
     UsageWindow {
         polls: (after.infos - before.infos) as f64 / fleet.shape().nodes() as f64,
         seconds,
-        cpu: usage.cpu_seconds - cpu,
+        cpu: usage.cpu_seconds - cpu_before,
         usage,
         tables: (after.tables - before.tables) as f64,
         bytes: (after.bytes - before.bytes) as f64,
@@ -131,20 +141,26 @@ struct Scrape {
     /// Response time in seconds.
     took: f64,
     /// Duration of the last poll of every cluster, in seconds.
-    walls: Vec<f64>,
+    poll_durations: Vec<f64>,
     series: usize,
-    /// Size, uncompressed and compressed.
-    bytes: (usize, usize),
+    compressed_bytes: usize,
 }
 
 fn scrape(exporter: &mut Daemon) -> Scrape {
     let begun = Instant::now();
     let page = exporter.metrics(Form::Prometheus);
     let took = begun.elapsed().as_secs_f64();
+
     let text = page.text();
-    let walls = text.lines().filter_map(|line| {
+    let poll_durations = text.lines().filter_map(|line| {
         let value = line.strip_prefix("rediscluster_poll_duration_seconds{")?.rsplit_once(' ')?.1;
         value.parse().ok()
     });
-    Scrape { took, walls: walls.collect(), series: series(&text), bytes: (text.len(), page.body.len()) }
+
+    Scrape {
+        took,
+        poll_durations: poll_durations.collect(),
+        series: series(&text),
+        compressed_bytes: page.body.len(),
+    }
 }

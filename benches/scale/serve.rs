@@ -15,29 +15,31 @@ pub(crate) fn serve(arguments: &[String]) {
     let Some(&[clusters, primaries, replicas, port]) = numbers.as_deref() else { panic!("{USAGE}") };
     let shape = Shape { clusters, primaries, replicas };
     let port = u16::try_from(port).expect("a port");
+
     let fleet =
         Fleet::start(shape, port).expect("sockets for all nodes; a higher `ulimit -Hn` may be needed");
     fleet.add_application();
     for cluster in 0..clusters {
         println!("cluster-{cluster}: {}", fleet.address(cluster * shape.nodes()));
     }
+
     for line in stdin().lock().lines() {
         let line = line.expect("text");
         let words: Vec<&str> = line.split_whitespace().collect();
-        match parse_command(&words) {
-            _ if words == ["requests"] => println!("{:?}", fleet.heard_by_all()),
-            Some((node, act)) => {
-                fleet.deviate(node, act);
-                println!("{} {act:?}", fleet.address(node));
-            }
-            None => println!("{USAGE}"),
+        if words == ["requests"] {
+            println!("{:?}", fleet.heard_by_all());
+        } else if let Some((node, deviation)) = parse_command(&words) {
+            fleet.deviate(node, deviation);
+            println!("{} {deviation:?}", fleet.address(node));
+        } else {
+            println!("{USAGE}");
         }
     }
 }
 
 fn parse_command(words: &[&str]) -> Option<(usize, Deviation)> {
     let (node, what) = words.split_first()?;
-    let act = match what {
+    let deviation = match what {
         ["healthy"] => Deviation::None,
         ["flags", other] => Deviation::Suspects(other.parse().ok()?),
         ["lacks", other] => Deviation::Forgets(other.parse().ok()?),
@@ -46,5 +48,5 @@ fn parse_command(words: &[&str]) -> Option<(usize, Deviation)> {
         ["silent"] => Deviation::Silent,
         _ => return None,
     };
-    Some((node.parse().ok()?, act))
+    Some((node.parse().ok()?, deviation))
 }

@@ -7,12 +7,16 @@ use crate::measure::table::{Table, figure, publish, updates};
 
 /// Prints the results; with `UPDATE=1` also updates the documentation.
 pub(crate) fn report(growing: &[SizeResults], many: &[SizeResults], pace: Pace) {
-    let (nodes, clusters, bars) = (by_nodes(growing), by_clusters(many), targets_table(growing, many));
+    let nodes = by_nodes(growing);
+    let clusters = by_clusters(many);
+    let targets = targets_table(growing, many);
+
     println!("\none cluster; a poll every {:?}, with a scrape per interval where noted", pace.interval);
     nodes.print();
     println!("clusters of twenty nodes");
     clusters.print();
-    bars.print();
+    targets.print();
+
     if updates() {
         publish("scale, nodes", &nodes.markdown());
         publish("scale, clusters", &clusters.markdown());
@@ -34,6 +38,7 @@ fn by_nodes(runs: &[SizeResults]) -> Table {
         "series",
         "scrape",
     ]);
+
     for run in runs {
         let polls = run.without_scrapes.polls;
         table.row([
@@ -41,13 +46,13 @@ fn by_nodes(runs: &[SizeResults]) -> Table {
             ms(run.without_scrapes.per_poll()),
             format!("{} µs", figure(run.per_node())),
             ms(run.with_scrapes.per_poll()),
-            ms(run.poll_duration.0 * 1e3),
+            ms(run.poll_duration * 1e3),
             figure(run.without_scrapes.tables / polls),
             mb(run.without_scrapes.bytes / polls),
             memory(&run.without_scrapes),
             memory(&run.with_scrapes),
             figure(run.series as f64),
-            format!("{}, {}", ms(run.scrape * 1e3), mb(run.bytes.1 as f64)),
+            format!("{}, {}", ms(run.scrape * 1e3), mb(run.compressed_bytes as f64)),
         ]);
     }
     table
@@ -65,17 +70,18 @@ fn by_clusters(runs: &[SizeResults]) -> Table {
         "series",
         "scrape",
     ]);
+
     for run in runs {
         table.row([
             run.shape.clusters.to_string(),
             percent(run.without_scrapes.core_share()),
             ms(run.without_scrapes.per_poll()),
             percent(run.with_scrapes.core_share()),
-            ms(run.poll_duration.0 * 1e3),
+            ms(run.poll_duration * 1e3),
             memory(&run.without_scrapes),
             memory(&run.with_scrapes),
             figure(run.series as f64),
-            format!("{}, {}", ms(run.scrape * 1e3), mb(run.bytes.1 as f64)),
+            format!("{}, {}", ms(run.scrape * 1e3), mb(run.compressed_bytes as f64)),
         ]);
     }
     table
@@ -85,6 +91,7 @@ fn by_clusters(runs: &[SizeResults]) -> Table {
 fn targets_table(growing: &[SizeResults], many: &[SizeResults]) -> Table {
     let mut table = Table::new(["target", "limit", "measured"]);
     let of = |nodes: usize| growing.iter().find(|run| run.shape.nodes() == nodes);
+
     if let Some(run) = of(1000) {
         let peak = run.with_scrapes.usage.peak_mb.max(run.without_scrapes.usage.peak_mb);
         table.row([
@@ -92,7 +99,7 @@ fn targets_table(growing: &[SizeResults], many: &[SizeResults]) -> Table {
             text("≤ 120 ms"),
             ms(run.without_scrapes.per_poll()),
         ]);
-        table.row([text("1000 nodes: duration of a poll"), text("≤ 500 ms"), ms(run.poll_duration.0 * 1e3)]);
+        table.row([text("1000 nodes: duration of a poll"), text("≤ 500 ms"), ms(run.poll_duration * 1e3)]);
         table.row([
             text("1000 nodes: RSS; peak; peak with scrapes"),
             text("≤ 85 MB"),
@@ -102,11 +109,13 @@ fn targets_table(growing: &[SizeResults], many: &[SizeResults]) -> Table {
             ),
         ]);
     }
+
     if let (Some(small), Some(large)) = (of(100), of(1000)) {
         let growth = large.per_node() / small.per_node();
         let result = format!("×{growth:.2}");
         table.row([text("100 to 1000 nodes: growth of the CPU per node and poll"), text("≤ ×1.5"), result]);
     }
+
     if let Some(run) = many.iter().find(|run| run.shape.clusters == 300) {
         let shares = format!(
             "{}; {}",
@@ -114,7 +123,9 @@ fn targets_table(growing: &[SizeResults], many: &[SizeResults]) -> Table {
             percent(run.with_scrapes.core_share())
         );
         table.row([text("300 clusters of 20: share of a core; with scrapes"), text("≤ 15 %"), shares]);
-        let (alone, scraped) = (run.without_scrapes.usage, run.with_scrapes.usage);
+
+        let alone = run.without_scrapes.usage;
+        let scraped = run.with_scrapes.usage;
         let result = format!("{:.0} MB; {:.0} MB; {:.0} MB", alone.rss_mb, scraped.rss_mb, scraped.peak_mb);
         table.row([text("300 clusters of 20: RSS; with scrapes; their peak"), text("≤ 300 MB"), result]);
     }
@@ -128,27 +139,31 @@ fn plots(growing: &[SizeResults], many: &[SizeResults], pace: Pace) {
         Some((x, y)) => points.iter().map(|point| (point.0, y * point.0 / x)).collect(),
         None => Vec::new(),
     };
+
     let cpu = nodes(&|run| run.without_scrapes.per_poll());
-    let law = linear(&cpu);
+    let proportional = linear(&cpu);
     let lines = vec![
         line("without scrapes", cpu),
         line("one scrape per poll", nodes(&|run| run.with_scrapes.per_poll())),
-        Line { dashed: true, ..line("proportional", law) },
+        Line { dashed: true, ..line("proportional", proportional) },
     ];
     let up = "CPU, milliseconds";
     Plot { title: "One poll of one cluster", across: "nodes", up, lines }.write("cost-nodes");
+
     let lines = vec![
         line("without scrapes", nodes(&|run| run.without_scrapes.usage.rss_mb)),
         line("one scrape per poll", nodes(&|run| run.with_scrapes.usage.rss_mb)),
         line("peak with scrapes", nodes(&|run| run.with_scrapes.usage.peak_mb)),
     ];
     Plot { title: "Memory, one cluster", across: "nodes", up: "RSS, MB", lines }.write("memory-nodes");
+
     let lines = vec![
         line("without scrapes", clusters(&|run| run.without_scrapes.core_share() * 100.0)),
         line("one scrape per poll", clusters(&|run| run.with_scrapes.core_share() * 100.0)),
     ];
     let up = "share of a core, percent";
     Plot { title: "Clusters of 20 nodes, every 10 s", across: "clusters", up, lines }.write("cost-clusters");
+
     let mut all: Vec<&SizeResults> = growing.iter().chain(many).collect();
     all.sort_by_key(|run| run.series);
     let scrape: Vec<_> = all.iter().map(|run| (run.series as f64, run.scrape * 1e3)).collect();
