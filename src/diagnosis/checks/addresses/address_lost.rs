@@ -77,11 +77,12 @@ fn evaluate_port_zero(context: &Context<'_>, owner: &Member) -> Option<Finding> 
     Some(WrongAddress::from_port_zero(announced, owner).describe(finding))
 }
 
-/// A finding about one owner. `peers` are those that direct its clients to the wrong place.
+/// Starts the finding for a primary with slots whose address is lost. `peers` are the nodes that redirect its clients to a wrong
+/// address.
 fn start_finding(owner: &Member, peers: &[&Member], headline: String) -> Finding {
     Finding::new(Subject::node(owner), headline)
         .with_magnitude(owner.slots.share())
-        // Two nodes can announce one address.
+        // The node is passed by its id, because two nodes can announce the same address.
         .with_nodes(role::NODE, [owner])
         .with_impact(Impact::on_new_clients(&owner.slots))
         .with_evidence("id", owner.id.to_string())
@@ -140,7 +141,8 @@ fn evaluate_owner(context: &Context<'_>, owner: &Member) -> Option<Finding> {
     Some(finding.with_optional_evidence("announces", announced.map(ToString::to_string)))
 }
 
-/// The finding for all nodes with a new address that their peers do not know, if any of them votes.
+/// Builds one finding for all nodes that have a new address which their peers do not know. Returns `None` unless one of them is a
+/// voting primary.
 fn find_moved_nodes(context: &Context<'_>) -> Option<Finding> {
     let moved = find_outdated_addresses(context);
     let first = moved.iter().find(|node| context.view.is_voting_primary(node.member.id))?;

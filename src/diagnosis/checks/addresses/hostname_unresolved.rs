@@ -1,6 +1,6 @@
-//! Clients are directed to a host name that the exporter cannot resolve, although it could follow the directions to the same
-//! node before (see `model::cluster_view::endpoints`), or resolves another name in the same domain. Otherwise it is a note, since
-//! names of pods do not resolve outside of Kubernetes.
+//! Clients are redirected to a host name that the exporter cannot resolve. That is a finding if redirects to the same node have worked
+//! before (see `model::cluster_view::endpoints`), or if another name in the same domain resolves. Otherwise it is only a note, because
+//! the names of pods do not resolve outside of Kubernetes.
 
 use crate::checks::Note;
 use crate::checks::framework::remembered::followed_directions;

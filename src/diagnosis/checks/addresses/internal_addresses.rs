@@ -63,7 +63,7 @@ impl InternalAddresses {
         })
     }
 
-    /// Gives a finding the situation `internal_addresses`, and adds the line for the configuration as evidence.
+    /// Marks a finding as caused by internal addresses, and adds the `address_map` line that fixes it as evidence.
     pub(in crate::checks) fn describe(&self, finding: Finding) -> Finding {
         finding.in_situation("internal_addresses").with_evidence("configuration", self.address_map.clone())
     }

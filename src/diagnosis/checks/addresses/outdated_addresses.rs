@@ -31,7 +31,7 @@ fn find_outdated_address<'a>(context: &Context<'a>, member: &'a Member) -> Optio
     let mut peers = Vec::new();
     let mut outdated = None;
 
-    // Port 0 is no old address: the node announces it now.
+    // A row with port 0 is not outdated, because the node itself announces that port.
     let differs = |row: &NodeRow| row.address.as_ref().is_some_and(|at| at != current && at.port != 0);
     for (peer, row) in context.view.matching_peer_rows(member.id, differs) {
         if row.is_flagged() || peer.is_disconnected_from(member.id) {

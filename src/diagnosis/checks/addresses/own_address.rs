@@ -16,7 +16,8 @@ pub const OWN_ADDRESS_DIFFERS: &str = "own_address_differs";
 
 struct Difference<'a> {
     own: &'a Address,
-    /// A peer that is connected to the node, with its row and its address of the node.
+    /// A peer that is connected to the node. `row` is the node's row in the node table of that peer, and `at_peer` the address in that
+    /// row.
     peer: &'a Member,
     row: &'a NodeRow,
     at_peer: &'a Address,
@@ -41,7 +42,8 @@ fn find_difference<'a>(view: &'a ClusterView, member: &'a Member) -> Option<Diff
     Some(Difference { own, peer, row, at_peer })
 }
 
-/// Why an own address is certainly wrong: a name for the evidence, and the words for the summary.
+/// Decides whether the address in a node's own row is certainly wrong. Returns the reason as a value for the evidence and as a phrase
+/// for the summary, or `None` if the address may be that of a second network.
 fn judge(
     context: &Context<'_>,
     member: &Member,
@@ -83,10 +85,11 @@ pub(super) fn find_wrong_own_address(context: &Context<'_>, owner: &Member) -> O
     Some(finding.with_nodes(role::NODE, [owner]).with_nodes("PEER", [peer]).with_word("MEETING", meeting))
 }
 
-/// Describes the other own address of a node that is a primary, or is about to become one.
+/// Describes a node whose own row has another IP address than its peers list for it. The caller passes a primary, or a node that is
+/// about to become one. Returns `None` if the addresses agree, or if a proxy explains the difference.
 pub fn describe_own_address(view: &ClusterView, member: &Member) -> Option<Finding> {
     let Difference { own, row, at_peer, .. } = find_difference(view, member)?;
-    // A proxy in the pod makes all connections come from a loopback address.
+    // If only the peer has a loopback address for the node, a proxy in the pod explains it: all connections come from that proxy.
     if is_loopback(&at_peer.host) && !is_loopback(&own.host) {
         return None;
     }
@@ -110,7 +113,7 @@ pub(crate) fn find_correcting_meeting<'a>(
     find_difference(view, member).map(|it| (it.peer, it.at_peer, it.row.bus_port))
 }
 
-/// The notes about owners whose own address may be a second one.
+/// Returns a note for each primary with slots whose own address differs from the one at its peers, but is not certainly wrong.
 pub(in crate::checks) fn note_own_addresses(context: &Context<'_>) -> Vec<Note> {
     let mut notes = Vec::new();
     for owner in context.view.owners() {

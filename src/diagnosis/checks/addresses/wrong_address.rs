@@ -70,7 +70,8 @@ pub(in crate::checks) fn find_wrong_address<'a>(
     })
 }
 
-/// The settings that give a node another host and another port for clients than for its peers, as far as they are in effect.
+/// Returns the names of the `cluster-announce-client-*` settings that are in effect on a node: one for the host and one for the port.
+/// They give clients another address than peers.
 fn find_client_settings(
     context: &Context<'_>,
     member: &Member,
@@ -86,8 +87,8 @@ fn find_client_settings(
 /// Whether the address that a node announces to clients is wrong, and not only meant for another network than the exporter's.
 ///
 /// The address is wrong if the node's own host refuses connections at that port. It is also wrong if the exporter reaches another
-/// owner at its announced address. That proves nothing if this owner has a separate address for clients, too, and the connections to
-/// the node may only be dropped by a firewall.
+/// primary at its announced address, because the exporter is then in the right network. If that primary has a separate address for
+/// clients, too, only a refused connection counts, because a firewall may drop the others.
 pub(super) fn has_wrong_client_address(context: &Context<'_>, member: &Member) -> bool {
     if member.announced_address_error.is_none() || find_client_settings(context, member) == (None, None) {
         return false;
@@ -108,7 +109,7 @@ pub(super) fn has_wrong_client_address(context: &Context<'_>, member: &Member) -
         || others.any(|owner| is_refused || find_client_settings(context, owner) == (None, None))
 }
 
-/// Whether any replica of a primary is connected to it; `None` if none of them replies, and it lists none.
+/// Whether any replica of a primary is connected to it. Returns `None` if no replica replies and the primary lists no replica in INFO.
 pub(super) fn has_connected_replica(context: &Context<'_>, primary: &Member) -> Option<bool> {
     let links = context.view.followers(primary.id).filter_map(Member::link);
     let by_primary = primary.replication().is_some_and(|own| !own.replicas.is_empty());
@@ -123,8 +124,8 @@ fn is_refused(member: &Member) -> bool {
     member.error_cause().or(member.announced_address_cause) == Some(ErrorCause::ConnectionRefused)
 }
 
-/// Whether a node refuses the exporter while most peers are connected to its cluster bus. One poll also shows that for a server that
-/// has just stopped or started, so the previous poll must show it, too.
+/// Whether a node runs although its client port refuses the exporter: most peers are connected to its cluster bus. A server that has
+/// just stopped or started looks the same for a moment, so the previous poll must show it, too.
 fn runs_behind_closed_port(context: &Context<'_>, member: &Member) -> bool {
     let shows_it = |view: &ClusterView| {
         view.member(member.id).is_none_or(|node| {
@@ -148,7 +149,8 @@ impl<'a> WrongAddress<'a> {
         }
     }
 
-    /// Adds evidence, and what the steps for the situation `wrong_announced_address` name.
+    /// Gives a finding the situation `wrong_announced_address`, the port, setting and value that its steps need, and the addresses as
+    /// evidence.
     pub(in crate::checks) fn describe(&self, finding: Finding) -> Finding {
         let (port, setting, value) = self.find_setting();
         finding

@@ -27,7 +27,7 @@ pub(in crate::checks) static CHECK: Check = check! {
 /// `maxclients` of servers that do not set it.
 const DEFAULT_MAXCLIENTS: u64 = 10_000;
 
-/// Share of the connections from which the finding names a kind other than clients.
+/// The finding mentions cluster bus links, or replicas, if they make up more than this share of a node's connections.
 const NAMED_SHARE: f64 = 0.25;
 
 fn evaluate(context: &Context<'_>) -> CheckState {

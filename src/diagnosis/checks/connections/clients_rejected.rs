@@ -51,7 +51,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         .into();
     }
 
-    // A replica without a link also refuses the commands of this exporter, and the PINGs of other tools.
+    // A replica without a link also refuses the commands of this exporter and the PINGs of other tools, so a rate that low is ignored.
     let own = context.rate_of_last_minute(node, Counter::ExporterCommands).unwrap_or(0.0);
     let Some(refused) = context
         .rate_of_last_minute(node, Counter::MasterDownReplies)

@@ -37,7 +37,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     uncounted_harm: UncountedHarm::AtRisk,
 };
 
-/// Open files that the steps allow a server next to those of its clients.
+/// Number of file descriptors that the steps add to `maxclients` when they raise a server's limit of open files.
 const SPARE_FILES: u64 = 10_000;
 
 fn evaluate(context: &Context<'_>) -> CheckState {

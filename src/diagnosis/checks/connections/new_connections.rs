@@ -28,7 +28,7 @@ pub(in crate::checks) enum ConnectionRefusal {
     NothingArrives(Standstill),
 }
 
-/// The error of the newest probe of a node, if it was not the first to fail.
+/// Returns the error of the newest connection probe of a node, if at least `MIN_FAILURES` probes in a row have failed.
 pub(in crate::checks) fn find_failed_probes(member: &Member) -> Option<ConnectFailure<'_>> {
     match &member.snapshot.as_ref()?.connection_probe {
         ConnectionProbe::Failed { error, cause, failures: MIN_FAILURES.. } => {
@@ -45,8 +45,8 @@ impl ConnectFailure<'_> {
     }
 }
 
-/// Why a node that runs takes no new connection: the error of its probes, or of the poll if that had to connect. The
-/// error of a poll counts only if it shows that the server runs and refuses.
+/// Returns the error with which a running node fails new connections. It comes from the connection probes, or from the poll itself if
+/// that failed. The error of a poll counts only if it shows that the server runs and refuses connections.
 pub(super) fn find_connect_failure<'m>(
     context: &Context<'_>,
     member: &'m Member,
@@ -89,7 +89,7 @@ pub(in crate::checks) fn find_refusal(context: &Context<'_>, member: &Member) ->
 
     let is_full = is_at_connection_limit(context, member);
     if is_full || matches!(failure.error, QueryError::Rejected(_)) {
-        // Other exporters try with every poll, too.
+        // Other exporters also try to connect in every poll, so their rejected connections do not count as those of clients.
         let expected = of_monitoring + OTHER_EXPORTERS as f64 / context.interval.as_secs_f64();
         let rate = counters.rejected_per_second.filter(|rate| *rate > expected)?;
         return Some(if is_full {
@@ -103,7 +103,8 @@ pub(in crate::checks) fn find_refusal(context: &Context<'_>, member: &Member) ->
     Some(ConnectionRefusal::NothingArrives(standstill))
 }
 
-/// Whether the certificate of a node has expired by the clock of a server. The exporter's own clock may be ahead.
+/// Whether the certificate of a node has also expired by the clock of a server. The exporter's clock alone is not trusted, because it
+/// may be ahead.
 fn has_expired_for_servers(context: &Context<'_>, member: &Member) -> bool {
     let Some(end) = member.snapshot.as_ref().and_then(|node| node.certificate_expiry.server) else {
         return true;

@@ -77,7 +77,8 @@ fn list_losses(context: &Context<'_>, may_be_cache: bool) -> Vec<Finding> {
     owners.map(|(owner, loss)| build_finding(context, owner, loss)).chain(moved).chain(writes).collect()
 }
 
-/// Why it is unknown whether an empty primary has lost keys: only its replica could show that, and that is down.
+/// Returns the reason for an unknown result if a primary may have lost keys unnoticed: only its replica could show the loss, and that
+/// replica is down.
 fn find_unseen_restart(context: &Context<'_>) -> Option<String> {
     let mut silent = context.view.members.iter().filter(|replica| !replica.is_up());
     let primary = silent.find_map(|replica| find_primary_with_loss(context, replica))?;
@@ -146,8 +147,9 @@ fn build_finding(context: &Context<'_>, owner: &Member, loss: &DataLoss) -> Find
         .with_word("SAVE_POINTS", save_points.map_or("VALUE".into(), quote_for_shell))
 }
 
-/// The finding for writes that a node has lost lately. A loss of most keys of the shard includes them, unless it is
-/// less urgent.
+/// Builds the finding for writes that a node has lost within `failover_recent_seconds`. Returns `None` if the shard has also lost most
+/// of its keys, because the finding for that loss covers the writes. The exception is a loss of keys that may be a cache while the
+/// writes are not, because only the writes page then.
 fn find_lost_writes(context: &Context<'_>, old: &Member, may_be_cache: bool) -> Option<Finding> {
     let Seen { value: loss, age } = lost_writes(context, old.id) else { return None };
     if loss.may_be_cache != may_be_cache {
@@ -220,7 +222,8 @@ fn build_rollback_finding(context: &Context<'_>, primary: &Member, loss: &LostWr
         .in_situation("restarted_from_old_snapshot")
 }
 
-/// The value of `save` on the owner before a step switched it off; `None` if the owner does not report it.
+/// Returns the `save` setting that the last step restores on a primary. If `save` was switched off after the loss, as the steps ask,
+/// that is its earlier value. Returns `None` if the primary does not report the setting.
 fn find_save_points<'a, 'b: 'a>(
     context: &Context<'b>,
     owner: &'a Member,
@@ -233,7 +236,7 @@ fn find_save_points<'a, 'b: 'a>(
     }
 }
 
-/// Whether a replica was seen to replace its keys by those that were left after the loss. Its files are replaced then, too.
+/// Whether a replica was seen to lose its keys, too, by a full sync from the emptied primary. That sync also overwrites its files.
 fn has_copied_loss(context: &Context<'_>, replica: &Member, loss: &DataLoss) -> bool {
     let since_keys = context.view.polled_at.seconds_since(loss.held_until.unwrap_or(loss.seen_at));
     match (last_key_loss(context, replica.id), last_keys(context, replica.id)) {
@@ -248,7 +251,7 @@ fn build_move_finding(context: &Context<'_>, loss: &MovedLoss) -> Finding {
     let mut copies = Vec::new();
     let mut emptied = Vec::new();
     for member in &context.view.members {
-        // Without shard ids, the shard has another name now.
+        // On servers without shard ids, the shard has another name after the move, so a replica is also recognised by its primary.
         let was_replica =
             member.primary == Some(*old_owner) || (member.shard == *old_shard && !member.is_primary());
         if member.id != *old_owner && !was_replica {
@@ -256,7 +259,8 @@ fn build_move_finding(context: &Context<'_>, loss: &MovedLoss) -> Finding {
         }
 
         let is_orphaned = context.history.orphaned_keys.get(&member.id).is_some_and(|found| found.keys > 0);
-        // While its link is down, a replica has not copied anything else. One that is cut off still reports its link as up.
+        // A replica whose link is down still has its old keys. A replica that is cut off counts, too, although it reports its link as
+        // up.
         let has_no_link =
             link_down_reason(member).is_some() || context.view.find_presence(member) == Presence::CutOff;
         let extra = context.view.primary_of(member).map_or(0, |primary| count_extra_keys(primary, member));
@@ -314,7 +318,7 @@ fn build_move_finding(context: &Context<'_>, loss: &MovedLoss) -> Finding {
 fn find_copies<'a>(context: &Context<'a>, owner: &Member, loss: &DataLoss) -> Vec<&'a Member> {
     let mut copies = Vec::new();
     for member in context.view.members.iter().filter(|member| member.id != owner.id) {
-        // A node that has come from another shard can still have the name of that shard.
+        // An owner that has come from another shard can still have that shard's name, so only its own replicas count then.
         let is_replica =
             (member.shard == owner.shard && !owner.has_foreign_keys()) || member.primary == Some(owner.id);
         // An owner that has lost its address cannot come back and be promoted. Only its files may have the keys.
@@ -343,7 +347,7 @@ fn describe_copies(copies: &[&Member]) -> EvidenceValue {
     }))
 }
 
-/// Replicas that have copied the loss, with the keys that they had.
+/// Lists, as evidence, the replicas that have lost their keys after the primary did, with the number of keys that each had.
 fn describe_emptied(context: &Context<'_>, owner: &Member, lost: &DataLoss) -> EvidenceValue {
     EvidenceValue::map(context.view.followers(owner.id).filter_map(|replica| {
         let Seen { value: loss, .. } = last_key_loss(context, replica.id) else { return None };

@@ -57,7 +57,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 
 fn find_shards<'a>(context: &Context<'a>) -> Vec<FlushedShard<'a>> {
     let mut shards: Vec<FlushedShard<'a>> = Vec::new();
-    // The first flush of a shard is its largest.
+    // The largest flush of a shard comes first in this list, so later flushes of the same shard are skipped.
     for flush in context.history.flushes.recent.iter().filter(|flush| flush.is_loss) {
         let flushed = context.view.member(flush.node);
         let shard = flushed.map_or(&flush.shard, |member| &member.shard);
@@ -138,8 +138,9 @@ fn describe_place(place: Place, holders: &[&Member], keys: u64) -> String {
     }
 }
 
-/// Gives the role `WRITING` to the holders of a copy that would overwrite their file by themselves. Adds their value of the `setting`
-/// that lets them do so. The first step changes that setting to `off`, and the last step sets it back.
+/// Prepares the steps that keep nodes from overwriting the file with the flushed keys. `setting` is the one that triggers an automatic
+/// save or rewrite. Each of the `holders` on which it is not `off` gets the role `WRITING`, and its value is recorded. The first step
+/// changes the setting to `off`, and the last step restores that value.
 fn with_writers(
     context: &Context<'_>,
     finding: Finding,

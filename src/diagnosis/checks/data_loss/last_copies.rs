@@ -26,7 +26,8 @@ use rce_cluster::shard::{
 };
 use recovery::{is_started_first, is_started_later};
 
-/// What a node that is down saved to disk when it failed; `None` if that was not seen.
+/// Returns which files a node that is down was writing when it failed: an AOF, snapshots or none. `None` if the exporter did not see
+/// that.
 pub(in crate::checks) fn persistence_at_failure(
     context: &Context<'_>,
     member: &Member,
@@ -51,7 +52,8 @@ fn has_no_keys_left(context: &Context<'_>, member: &Member) -> bool {
             && persistence_at_failure(context, member) == Some(Persistence::Nothing))
 }
 
-/// Gives the nodes of a finding, and their replicas, the roles that the procedures read: [`role::UNSAVED`] and those next to it.
+/// Marks the nodes of a finding, and their replicas, whose keys the steps must save first. They get [`role::UNSAVED`], and related
+/// roles that select the steps for saving and restoring.
 pub(in crate::checks) fn with_unsaved_nodes(context: &Context<'_>, finding: Finding) -> Finding {
     let view = context.view;
     let mut nodes = finding.list_members(view).collect_vec();
@@ -96,7 +98,7 @@ pub(in crate::checks) fn with_unsaved_nodes(context: &Context<'_>, finding: Find
     holders.into_iter().fold(finding, |finding, (role, nodes)| finding.with_nodes(role, nodes))
 }
 
-/// The roles that a node has in every finding that names it.
+/// Lists the roles of a node that do not depend on the finding, such as whether its keys must be saved or its disk may be full.
 fn list_roles(context: &Context<'_>, node: &Member) -> Vec<&'static str> {
     let view = context.view;
     let mut roles = Vec::new();
@@ -106,7 +108,7 @@ fn list_roles(context: &Context<'_>, node: &Member) -> Vec<&'static str> {
         roles.push(role::DOUBTFUL_DISK);
     }
 
-    // No split brain is reported while the winner is down, or while its slots are unassigned.
+    // No split brain is reported while the winner is down or its slots are unassigned, so the losing primary is recognised here.
     let is_loser = node.is_up()
         && node.owns_slots()
         && (find_winner(view, node).is_some() || would_take_unassigned_slots(view, node));
@@ -127,7 +129,8 @@ fn list_roles(context: &Context<'_>, node: &Member) -> Vec<&'static str> {
     roles
 }
 
-/// The further roles of a node whose keys the steps save, and the figures for their restore.
+/// Returns the roles of a node whose keys the steps save, and a text with the figures by which a person decides whether to restore
+/// them.
 fn judge_save(context: &Context<'_>, node: &Member) -> (Vec<&'static str>, String) {
     let mut roles = vec![role::UNSAVED];
     if judge_last_copy(context, node) == LastCopy::Unknown {
@@ -177,8 +180,8 @@ fn has_lost_keys(context: &Context<'_>, node: &Member) -> bool {
     context.history.data_losses.contains_key(&node.id) || last_key_loss(context, node.id) != NeverSeen
 }
 
-/// Whether a node may have keys that it loses when it has to copy another node. Where the history does not show that, the replies
-/// decide for a replica that replies.
+/// Whether a node may have keys that no other node has, and would lose them in a full sync. If earlier polls leave that open, the
+/// answer is yes, unless the node's primary has its keys and has run no flush.
 pub(in crate::checks) fn may_have_last_copy(context: &Context<'_>, node: &Member) -> bool {
     let copy = judge_last_copy(context, node);
     let is_old = context.view.primary_of(node).is_some_and(|it| it.has_keys_of(node) && !it.has_run_flush());
@@ -192,7 +195,8 @@ pub(in crate::checks) fn needs_protection(context: &Context<'_>, node: &Member) 
     copy == LastCopy::Probable || (copy == LastCopy::Unknown && node.is_primary())
 }
 
-/// The primary that may have lost the keys of a replica, unless `data_lost` has the steps for that.
+/// Returns the primary of a replica if that primary may have lost keys which the replica still has. For a replica that is down, returns
+/// `None` if `data_lost` already reports the loss.
 pub(in crate::checks) fn find_primary_with_loss<'a>(
     context: &Context<'a>,
     replica: &Member,
@@ -261,7 +265,7 @@ fn judge_running_node(context: &Context<'_>, node: &Member) -> LastCopy {
     }
 
     let Some(primary) = view.primary_of(node) else {
-        // The replica of a primary that is cut off can be elected at any moment.
+        // A primary that is cut off may get writes that no other node has, because its replica can be elected at any moment.
         let may_be_replaced = node.flagged_by > 0
             && view.followers(node.id).next().is_some()
             && view.find_presence(node) == Presence::CutOff;
@@ -271,11 +275,11 @@ fn judge_running_node(context: &Context<'_>, node: &Member) -> LastCopy {
     if primary.is_up() && has_seen_evidence(context, node) {
         return LastCopy::Probable;
     }
-    // Only the exporter does not reach the primary.
+    // The primary is healthy for its peers, and only the exporter does not reach it. So a replica with a working link is no last copy.
     if !primary.is_up() && view.is_reported_healthy(primary) && !view.find_signs(primary).is_lost {
         return LastCopy::from(!node.is_link_up());
     }
-    // A silent primary still has all its keys when it continues.
+    // A silent primary keeps its keys in memory, so its replica is a last copy only if earlier polls have shown that.
     if view.find_presence(primary) == Presence::Silent {
         return has_seen_evidence(context, node).into();
     }
@@ -299,7 +303,7 @@ fn judge_failed_primary(context: &Context<'_>, primary: &Member) -> LastCopy {
     match replicated_writes(context, primary.id) {
         Seen { value: false, .. } => LastCopy::Probable,
         Seen { value: true, age } if was_seen_until_failure(context, primary, age) => {
-            // Newer servers delete orphaned keys when they start.
+            // Orphaned keys are not safe on the primary, because newer servers delete them when they start.
             if has_orphaned_keys(context, primary) { LastCopy::Unknown } else { LastCopy::No }
         }
         _ if primary.owns_slots() && group_candidates(context, primary).with_keys.is_empty() => {

@@ -79,14 +79,15 @@ fn describe_count_error(node: Node<'_>) -> Option<String> {
     Some(format!("the keys of {node} were not counted: {error}"))
 }
 
-/// The finding for keys of a primary in slots that no node owns. If several nodes have such keys, only the one with most gets
-/// the slots: the keys of the others are then found as those of another owner.
+/// Builds the finding for keys that a primary has in slots which no node owns. If several primaries have keys in these slots, only the
+/// one with the most keys is reported, and its steps give it the slots. The others are reported afterwards, for keys in slots of
+/// another owner.
 fn find_keys_of_unassigned_slots(context: &Context<'_>, node: Node<'_>) -> Option<Finding> {
     let view = context.view;
     let id = node.member.id;
     let held = SlotSet::with_keys(&node.snapshot.slot_key_counts).non_empty()?;
     let rows = view.node_tables.iter().flat_map(|entry| &entry.table.rows);
-    // An owner that only some nodes know may come back, and two owners of a slot would delete the keys of one.
+    // Slots that any node table lists for another node are left out. That owner may come back, and of two owners one deletes its keys.
     let claimed = rows.filter(|row| row.id != id).fold(SlotSet::new(), |all, row| all.union(&row.slots));
     let unassigned = view.coverage.unassigned.difference(&node.member.slots).difference(&claimed);
     let slots = held.intersection(&unassigned);
@@ -119,7 +120,8 @@ fn find_keys_of_unassigned_slots(context: &Context<'_>, node: Node<'_>) -> Optio
     Some(without_former_owners(context, finding).in_situation("no_node_owns_the_slots"))
 }
 
-/// The finding for keys that were counted on a primary, in slots of others. `None` if their owner is not known: `slots_uncovered` reports that.
+/// Builds the finding for orphaned keys that a key count has found on a node. Returns `None` if no other primary owns their slots,
+/// because `slots_uncovered` reports that.
 fn build_finding(context: &Context<'_>, member: &Member, orphans: &OrphanedKeys) -> Option<Finding> {
     let keys = orphans.keys;
     let found_in = &orphans.slots;
@@ -145,12 +147,12 @@ fn build_finding(context: &Context<'_>, member: &Member, orphans: &OrphanedKeys)
 
     // If the server hides its orphaned keys, they can be in any slot that the node does not own.
     let slots = found_in.non_empty().unwrap_or_else(|| SlotSet::all().difference(&member.slots));
-    // The copy also has the keys of the node's own slots, so only the orphaned keys are offered for a restore.
+    // The saved copy also has the keys of the node's own slots, so only the orphaned keys are offered for a restore.
     let finding = finding.with_word("SLOTS", slots.to_argument()).with_nodes(role::NOT_RESTORED, [member]);
     if member.has_foreign_keys() {
         return Some(finding.in_situation("keys_of_a_former_shard"));
     }
-    // Servers that hide orphaned keys also delete them when they load a file.
+    // Servers that hide orphaned keys delete them when they load a file, so only keys in known slots can have come from a file.
     if has_orphans_from_file(member) && !found_in.is_empty() && !has_kept_keys(context, member.id) {
         return Some(finding.in_situation("keys_from_a_file"));
     }

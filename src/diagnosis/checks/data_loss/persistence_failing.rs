@@ -44,7 +44,8 @@ const DISK_WRITES: [DiskWrite; 3] = [
 /// How long a failed save is reported if the node has no save points, in seconds.
 const MANUAL_SAVE_AGE: f64 = 86_400.0;
 
-/// Why it is unknown whether a save that somebody started has failed lately: it had failed before the first poll.
+/// Returns the reason for an unknown result if the last RDB save of a node had already failed at the first poll. A failed manual save
+/// is reported for a day, and the exporter cannot tell whether that day is over.
 fn find_save_of_unknown_age(context: &Context<'_>) -> Option<String> {
     let mut failed =
         context.replying_nodes().filter(|node| node.text("rdb_last_bgsave_status") == Some("err"));
@@ -102,7 +103,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
 
     let saved = node.snapshot.last_saved_at();
     let needs_save = failed.contains(&"RDB save");
-    // A new AOF replaces one that a failed write may have damaged.
+    // After a failed AOF write the steps also rewrite the AOF, because the file may be damaged.
     let needs_rewrite = failed.iter().any(|what| *what != "RDB save");
     let finding = Finding::new(Subject::node(node.member), headline)
         .with_details(details)
@@ -122,7 +123,8 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     }
 }
 
-/// Selects the steps that end a long save. After an earlier failure, the node saves again only with the steps for that failure.
+/// Adds the situation and the roles for the steps that end a save which runs too long. These steps start a new save only if `may_save`.
+/// It is false if an earlier save has failed, because that failure must be fixed first.
 fn with_long_save(finding: Finding, node: Node<'_>, save: &LongSave, may_save: bool) -> Finding {
     finding
         .in_situation(if save.progress.is_some() { "save_is_slow" } else { "save_hangs" })

@@ -207,7 +207,7 @@ fn write_details(context: &Context<'_>, failover: &Failover) -> String {
     text
 }
 
-/// A sentence about what the old primary was doing before the silence in which it was replaced, with a space before it.
+/// Describes what the old primary was doing just before it stopped replying and was replaced. The sentence starts with a space.
 fn describe_last_work(context: &Context<'_>, failover: &Failover) -> Option<String> {
     let old = context.view.member_by_label(&failover.old_primary)?;
     let Seen { value, age } = work_before_silence(context, old.id) else { return None };
@@ -262,7 +262,7 @@ fn choose_steps(context: &Context<'_>, mut finding: Finding, failover: &Failover
     }
 
     let old = context.view.member_by_label(&failover.old_primary);
-    // The state files of 0.4.0 have only the seconds.
+    // A state file of version 0.4.0 lacks `has_old_primary_replied`, so a failover without uncovered time counts as well.
     let has_replied = failover.has_old_primary_replied || failover.uncovered_seconds == 0.0;
     let has_kept_replying = has_replied && old.is_none_or(Member::is_up);
     let is_explained = !has_kept_replying && find_explaining_stall(context, failover).is_some();

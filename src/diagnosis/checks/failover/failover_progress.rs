@@ -20,7 +20,8 @@ pub(super) fn seconds_since_failure(context: &Context<'_>, primary: &Member) -> 
     }
 }
 
-/// For how long a primary has failed, such as `at least 2 min` if only the first poll shows its start.
+/// Formats the time since a primary failed, such as `2 min`. It is `at least 2 min` if the primary had already failed at the first
+/// poll.
 pub(super) fn describe_time_since_failure(context: &Context<'_>, primary: &Member) -> Option<String> {
     let seconds = seconds_since_failure(context, primary)?;
     let observed = observed_seconds(context);
@@ -31,8 +32,9 @@ pub(super) fn describe_time_since_failure(context: &Context<'_>, primary: &Membe
     Some(format!("{at_least}{}", format_seconds(seconds)))
 }
 
-/// Why it is not known yet whether a failover takes too long: an owner had failed before the first poll. A peer that was
-/// restarted, or has heard of a later pong, reports a shorter time.
+/// Returns the reason for an unknown result if a primary with a replica had already failed at the first poll, until the exporter has
+/// watched for the failover timeout. The pong times of peers may understate the age of the failure, because a peer may have restarted
+/// or heard of a later pong.
 pub(super) fn find_failure_of_unknown_age(context: &Context<'_>) -> Option<String> {
     let observed = observed_seconds(context);
     let is_older =

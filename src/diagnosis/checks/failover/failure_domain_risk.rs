@@ -34,7 +34,7 @@ fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {
 }
 
 fn evaluate(context: &Context<'_>) -> CheckState {
-    // Failed nodes can neither be lost nor take over.
+    // Failed nodes are left out, because they can neither be lost nor take over.
     let live = context.view.members.iter().filter(|member| !member.is_failed && member.role.is_some());
     let facts = &context.view.facts;
     let mut hosts = MembersByDomain::new();
@@ -68,14 +68,14 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 
     let (hosts, unclear): (MembersByDomain<'_>, MembersByDomain<'_>) =
         hosts.into_iter().partition(|(_, members)| members.len() == 1 || is_machine(context, members));
-    // Every machine is in one zone, so the loss of a machine costs no more than that of its zone.
+    // If all zones are known, unclear hosts do not matter: the loss of a machine costs no more than the loss of its zone.
     let has_zones = !zones.is_empty() && live.clone().all(|member| member.availability_zone().is_some());
 
     let mut seen = BTreeSet::new();
     let mut findings = Vec::new();
     for (kind, places) in [("host", hosts), ("zone", zones)] {
         for (place, members) in places.into_iter().filter(|(_, members)| members.len() > 1) {
-            // A zone with a single host is already covered by that host.
+            // A zone with the same nodes as a host is reported only once, as that host.
             let ids: Vec<NodeId> = members.iter().map(|member| member.id).collect();
             if seen.insert(ids) {
                 findings.extend(evaluate_domain(context, kind, place, &members));
@@ -169,9 +169,9 @@ fn find_place<'a>(member: &'a Member, kind: &str) -> Option<&'a str> {
     }
 }
 
-/// Lists the hosts or zones that cannot take a further voter. Moving a voter there would only move the problem.
+/// Lists the hosts or zones that would put the quorum at risk if they got one more voting primary. The steps move no primary there.
 fn list_full_places<'a>(view: &'a ClusterView, kind: &str) -> Vec<Option<&'a str>> {
-    // A place with a single voter is never reported.
+    // The limit is at least 1, because a host or zone with a single voting primary is never reported as a risk to the quorum.
     let allowed = Votes::from_all(view).count_spare().max(1);
     let counts = view.voting_members().map(|voter| find_place(voter, kind)).sorted().dedup_with_count();
     counts.filter(|(voters, _)| *voters >= allowed).map(|(_, place)| place).collect()

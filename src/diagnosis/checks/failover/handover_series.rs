@@ -24,7 +24,7 @@ const MIN_ROLE_CHANGES: usize = 2;
 /// Longest time between two requests of a series.
 const MAX_PAUSE: Duration = minutes(3);
 
-/// A series has stopped when this many of its usual pauses have passed without a request.
+/// A series counts as stopped after no request for this many times the average gap between its requests.
 const MISSING_REQUESTS: u32 = 3;
 /// The shortest time without a request after which a series has stopped.
 const MIN_TIME_TO_END: Duration = seconds(30);
@@ -63,7 +63,8 @@ pub(in crate::checks) fn list_current_series<'a>(context: &Context<'a>) -> Vec<H
     all
 }
 
-/// Whether a series keeps the writes of an owner paused for longer than one handover takes. `slots_flapping` pages for that.
+/// Whether a series of handovers keeps the writes of a primary paused for longer than one handover takes. `slots_flapping` pages for
+/// that.
 pub(in crate::checks) fn is_paused_by_series(context: &Context<'_>, owner: &Member) -> bool {
     let reports_handover = |node: &Member| node.pause_reason() == Some("failover_in_progress");
     let before = context.previous.view.as_ref().and_then(|last| last.member(owner.id));

@@ -39,7 +39,8 @@ impl Candidates<'_> {
     }
 }
 
-/// The replicas to which a step may hand a primary over, the best first. A replica that must not be elected is no choice.
+/// Lists the replicas that a step may promote with CLUSTER FAILOVER in place of a primary, the best first. Replicas that could not be
+/// elected, or have an unstable link, are left out.
 pub(in crate::checks) fn replicas_for_handover<'a>(
     context: &Context<'a>,
     primary: &Member,
@@ -69,7 +70,8 @@ pub fn find_lag(context: &Context<'_>, replica: &Member) -> u64 {
     lag.map_or(0, |lag| lag.bytes)
 }
 
-/// The failover candidates of a failed primary, by what they could do; in each list the best replica comes first.
+/// Groups the failover candidates of a failed primary by how recent their keys are and whether they would get votes. In each group the
+/// best replica comes first.
 pub(in crate::checks) fn group_candidates<'a>(context: &Context<'a>, primary: &Member) -> Candidates<'a> {
     let mut candidates = Candidates::default();
     for replica in failover_candidates(context.view, primary) {
@@ -85,7 +87,8 @@ pub(in crate::checks) fn group_candidates<'a>(context: &Context<'a>, primary: &M
     candidates.indirect = find_indirect_replicas(context, primary);
 
     let Candidates { with_keys, with_old_keys, without_votes, indirect } = &mut candidates;
-    // The offsets prove more than the age of a link, which a restart resets.
+    // A replica with a better offset than an up-to-date one is up to date, too. The age of its link proves less, because a restart
+    // resets it.
     let is_newer = |old: &mut &Member| with_keys.iter().any(|other| is_better_copy(context.view, old, other));
     let newer = Vec::from_iter(with_old_keys.extract_if(.., is_newer));
     with_keys.extend(newer);
@@ -119,7 +122,7 @@ fn find_indirect_replicas<'a>(context: &Context<'a>, primary: &Member) -> Vec<&'
 
 /// Whether a replica was away before its primary failed, or has been stopped, started or demoted since.
 pub(in crate::checks) fn has_missed_writes(context: &Context<'_>, node: &Member, primary: &Member) -> bool {
-    // A replica that is cut off still reports its link as up.
+    // A replica that is cut off still reports its link as up, so the time since its last pong counts as well.
     let silent =
         if node.flagged_by > 0 { seconds_since_any_pong(context, node.id).unwrap_or(0.0) } else { 0.0 };
     let down = node.link().and_then(|link| link.down_seconds).unwrap_or(0);

@@ -1,8 +1,8 @@
-//! Every shard survives the next failure. It survives as many, one after the other, as it has replicas that are in sync, may be
-//! promoted and would get the votes of a majority; fewer if `min-replicas-to-write` stops writes before.
+//! Counts how many failures, one after the other, each shard survives. That is the number of its replicas that are in sync, may be
+//! promoted and would get the votes of a majority. It is lower if `min-replicas-to-write` would stop writes earlier.
 //!
-//! The reason for a 0 selects the check: `replicas_missing`, `failover_not_ready`, `failure_domain_risk` for hosts and zones,
-//! and for what was configured so `too_few_primaries` or `config_risky`.
+//! If the count is 0, the check that reports it depends on the reason: `replicas_missing`, `failover_not_ready`, `failure_domain_risk`
+//! for hosts and zones, or `too_few_primaries` and `config_risky` if the cluster was configured that way.
 
 use std::sync::Arc;
 

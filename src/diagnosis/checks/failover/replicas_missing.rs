@@ -130,7 +130,8 @@ fn evaluate_primary(context: &Context<'_>, primary: &Member, wanted: usize) -> O
     Some(finding)
 }
 
-/// Adds the steps for the quickest way to a replica.
+/// Selects the steps that give a primary a replica in the quickest way. In order of preference: add a server that is in no cluster,
+/// repair or start a lost replica, or move a spare replica from another shard.
 fn add_steps(
     context: &Context<'_>,
     finding: Finding,
@@ -157,7 +158,7 @@ fn add_steps(
             .in_situation("replica_is_not_online");
     }
 
-    // The primary that was replaced follows nobody until it returns.
+    // A failed primary that this one replaced counts as a stopped replica, although it follows nobody until it returns.
     let replaced = context.view.members.iter().filter(|member| {
         let is_missing = member.is_failed && !context.history.removed.contains(&member.id);
         is_missing && context.view.find_successor(member).is_some_and(|successor| successor.id == primary.id)
@@ -165,7 +166,7 @@ fn add_steps(
     let stopped =
         lost.iter().copied().chain(replaced).filter(|it| it.announced_address.is_some()).collect_vec();
     if let Some(first) = stopped.first().copied() {
-        // Two lists of steps for one failed node would both be followed.
+        // If all these nodes have failed, the steps are left to `node_failed`, so that nobody follows two procedures for one node.
         let are_all_failed = stopped.iter().all(|node| node.is_failed);
         let finding =
             if are_all_failed { finding.with_repair_by("node_failed", Some(first)) } else { finding };

@@ -28,8 +28,8 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     Finding { evidence, ..finding }.with_nodes("VOTERS", owners).into()
 }
 
-/// Returns the finding if a cluster with this number of `voters` has too few. It takes only the number, because some pasted texts
-/// show no more.
+/// Returns the finding if a cluster with this number of `voters` has too few. It takes only the number, because some pasted replies do
+/// not list the nodes.
 pub fn find_too_few_voters(voters: usize, limits: &Limits) -> Option<Finding> {
     let least = limits.voting_primaries;
     let quorum = voters / 2 + 1;

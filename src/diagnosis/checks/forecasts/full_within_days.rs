@@ -88,7 +88,8 @@ pub(super) fn build_finding(context: &Context<'_>, forecast: &Forecast) -> Optio
     })
 }
 
-/// Adds the steps for the buffer that grows, or else those that find the largest keys.
+/// Selects the steps for a memory forecast. If a buffer of the node grows, they deal with that buffer. Otherwise they look for the
+/// largest keys.
 fn with_steps_for_memory(context: &Context<'_>, finding: Finding, usage: &Usage, limit: &str) -> Finding {
     let buffer = context.history.growing_buffers.get(&usage.node);
     if let Some(buffer) = buffer

@@ -7,7 +7,8 @@ use rce_trackers::HistorySummary;
 use rce_trackers::load::Delays;
 use rce_trackers::requests::serves_clients;
 
-/// What holds up the requests of clients anywhere in the cluster. A replica without readers delays nobody.
+/// Combines the stalls and slow replies of all nodes that serve clients. A replica without readers is left out, because it delays
+/// nobody.
 pub fn find_client_delays(view: &ClusterView, history: &HistorySummary) -> Delays {
     let mut all = Delays::default();
     for (member, load, requests) in izip!(&view.members, &history.loads, &history.requests) {

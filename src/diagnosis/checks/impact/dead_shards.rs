@@ -6,7 +6,7 @@ use rce_cluster::shard::is_dead_shard;
 
 const MAX_NAMED: usize = 3;
 
-/// The words about shards without any live node. Neither part has a full stop.
+/// Two pieces of text about the shards without any live node. Neither has a full stop.
 pub(in crate::checks) struct DeadShards {
     /// A clause that can begin a headline: `2 shards have no live node`.
     pub(in crate::checks) loss: String,
@@ -14,7 +14,7 @@ pub(in crate::checks) struct DeadShards {
     pub(in crate::checks) nodes: String,
 }
 
-/// Describes the dead shards among those of these primaries; `None` if each has a live node.
+/// Describes the shards of these `primaries` that have no live node. Returns `None` if each shard has one.
 pub(in crate::checks) fn describe_dead_shards<'a>(
     view: &ClusterView,
     primaries: impl Iterator<Item = &'a Member>,

@@ -10,11 +10,11 @@ use rce_trackers::requests::{NodeRequests, RateBeforeFault};
 /// of them.
 const MIN_COMMANDS_PER_SECOND: f64 = 10.0;
 
-/// Seconds after which the commands before a fault no longer show what clients want.
+/// Seconds after which a command rate from before a fault is too old to estimate the impact.
 const MAX_RATE_AGE: f64 = 86_400.0;
 
-/// Measures the impact of a fault that affects these slots. The share of commands is known only if the slots are all those of their
-/// owners before the fault. The commands of a node were not measured by slot.
+/// Measures the impact of a fault that affects these slots. Command rates are measured by node and not by slot. So the share of
+/// affected commands is known only if the fault covers all slots of each primary that it touches.
 pub(in crate::checks) fn measure_impact(context: &Context<'_>, effect: Effect, slots: &SlotSet) -> Impact {
     Impact { effect, slots_ratio: slots.share(), commands: share_of_commands(context, slots) }
 }

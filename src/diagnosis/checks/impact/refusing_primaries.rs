@@ -6,14 +6,14 @@ use crate::checks::prelude::*;
 /// five seconds at most, and report their uptime in whole seconds.
 pub(in crate::checks) const REJOIN_SECONDS: f64 = 7.0;
 
-/// The primaries with slots that report `fail` now. Not those that a majority flags FAIL: a replica serves their slots, or
-/// these count as uncovered.
+/// Lists the primaries with slots that report `cluster_state:fail` now. Primaries flagged FAIL are left out, because a replica serves
+/// their slots or the slots count as uncovered.
 fn refusing_primaries<'a>(context: &Context<'a>) -> impl Iterator<Item = &'a Member> {
     context.view.owners().filter(|member| !member.is_failed && context.view.find_signs(member).is_refusing)
 }
 
-/// The refusing primaries that have reported `fail` for longer than they do after a start. For a primary that already refused at its
-/// first reply, that time is not known. It counts unless some primary has just been started.
+/// Lists the primaries that have reported `cluster_state:fail` for at least `REJOIN_SECONDS`. If a primary already did so in its first
+/// reply, the duration is unknown. It is listed then, unless some primary has just been started.
 pub(in crate::checks) fn lastingly_refusing_primaries<'a>(context: &Context<'a>) -> Vec<&'a Member> {
     let mut refusing: Vec<&Member> = refusing_primaries(context).collect();
     if refusing.is_empty() {
@@ -29,8 +29,8 @@ pub(in crate::checks) fn lastingly_refusing_primaries<'a>(context: &Context<'a>)
     refusing
 }
 
-/// A sentence about the primaries that refuse commands now, without its full stop; `None` if none does. The page about a lost quorum
-/// inhibits `commands_refused`, so it must state that harm.
+/// Returns a sentence about the primaries that refuse commands now, without its full stop; `None` if none does. The alert about a lost
+/// quorum needs it, because that alert inhibits `commands_refused`.
 pub(in crate::checks) fn describe_refusing_primaries(context: &Context<'_>) -> Option<String> {
     match refusing_primaries(context).collect_vec()[..] {
         [] => None,

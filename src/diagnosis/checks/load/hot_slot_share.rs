@@ -1,4 +1,4 @@
-//! Which share of the time of a busy node its hottest slot takes, and from which share that slot is named.
+//! Finds the slot that takes most of the command time of a busy node, and decides whether a finding names it.
 
 use crate::checks::prelude::*;
 use rce_trackers::load::{Activity, TimeUse};

@@ -9,21 +9,22 @@ use rce_cluster::model::formats::{
 };
 use rce_trackers::load::{Activity, CommandTime, NodeLoad, TimeUse, waits_by_design};
 
-/// Factor by which a rate or a time must have grown to be a cause.
+/// Factor by which the rate or the duration of a command's calls must have grown to count as the cause of load.
 const GROWTH: f64 = 2.0;
-/// Seconds from which a call is slow, whatever it took before.
+/// Duration in seconds from which a call of a command counts as slow, even if it was no faster before.
 const SLOW_CALL: f64 = 0.002;
 /// Seconds from which a call counts as long. A long call can be the cause of load even if the thread waits during it.
 const LONG_CALL: f64 = 0.01;
 
-/// Share of its busy time that a thread must run on a processor. Below this share, waiting is the cause of its load.
+/// Share of its busy time that the main thread must spend on a processor. Below it, the cause of the load is waiting, such as for a
+/// disk.
 const MIN_CPU: f64 = 0.5;
 
-/// Replaces [`MIN_CPU`] for a thread with long calls.
+/// Replaces [`MIN_CPU`] if the calls of the most expensive command take `LONG_CALL` or longer.
 const MIN_CPU_OF_LONG_CALLS: f64 = 0.25;
 /// Busy share from which a primary has no room for the slots of another.
 const NO_ROOM: f64 = 0.7;
-/// Bytes per read or write from which the size of requests or replies costs more than their number.
+/// Average bytes per command, sent or received, above which the load is blamed on large values and not on the number of requests.
 const LARGE_BYTES: f64 = 16_000.0;
 
 pub(in crate::checks) struct LoadCause {
@@ -91,7 +92,7 @@ pub(in crate::checks) fn find_load_cause(context: &Context<'_>, node: Node<'_>) 
     Some(LoadCause { text, situation, activity })
 }
 
-/// Sets the roles in the steps against the causes of load.
+/// Adds what the steps against load need: the roles for expiring keys, and the hot slot if one slot takes most of the node's time.
 pub(in crate::checks) fn with_roles_for_load(
     context: &Context<'_>,
     finding: Finding,
@@ -144,7 +145,7 @@ fn describe_traffic(
         return (describe_large_values(time, usual) + &slot, "values_are_large");
     }
 
-    // A published message is written once for each subscriber.
+    // Far more socket writes than reads point to Pub/Sub, because a published message is written once for each subscriber.
     let fans_out = traffic.writes > GROWTH * traffic.reads.max(1.0);
     let publish = if fans_out { time.commands.iter().find(|it| it.name.ends_with("publish")) } else { None };
     let most_called = time.commands.iter().max_by(|a, b| a.calls_per_second.total_cmp(&b.calls_per_second));
@@ -177,7 +178,8 @@ fn describe_large_values(time: &TimeUse, usual: Option<&TimeUse>) -> String {
     }
 }
 
-/// The situation of a node that gets too many calls.
+/// Chooses the situation, and so the steps, for a node that gets too many calls: a busy replica, one hot shard, many busy slots, or a
+/// cluster that is too small.
 fn find_situation_of_calls(context: &Context<'_>, node: Node<'_>, time: &TimeUse) -> &'static str {
     if !node.member.is_primary() {
         return "replica_is_busy";
@@ -211,14 +213,14 @@ fn find_main_activity(time: &TimeUse, usual: Option<&TimeUse>) -> Activity {
         Some(_) => MIN_CPU_OF_LONG_CALLS,
         None => MIN_CPU,
     };
-    // Commands take longer by the clock if the thread is often without a processor.
+    // Waiting is tested first, because a thread that is often without a processor makes its commands look slow, too.
     if time.busy.cpu.is_some_and(|cpu| cpu < time.total() * min_cpu) {
         return Activity::Waiting;
     }
 
     let weigh = |activity: &Activity| {
         let growth = time.share_of(*activity) - usual.map_or(0.0, |usual| usual.share_of(*activity));
-        // Network time and waiting grow with every other activity, so one that is nearly as large is the more likely cause.
+        // Network time and waiting count half, because they grow with every other activity and so are the less likely cause.
         let weight = if matches!(activity, Activity::Network | Activity::Waiting) { 0.5 } else { 1.0 };
         (growth.max(0.0) + time.share_of(*activity) / 4.0) * weight
     };

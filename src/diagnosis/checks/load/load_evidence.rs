@@ -9,9 +9,9 @@ use rce_trackers::load::Activity;
 
 /// Number of commands in the evidence, and of clients that send slow ones.
 const MAX_LISTED: usize = 5;
-/// Share of the time from which an activity is in the evidence.
+/// An activity or a command is listed in the evidence if it takes at least this share of a node's time.
 const MIN_SHARE: f64 = 0.005;
-/// Seconds in which entries of the slow log explain a present load.
+/// Maximum age in seconds of the slow log entries that are shown as evidence for the current load.
 pub(in crate::checks) const RECENT_ENTRIES: f64 = 300.0;
 
 /// Adds how a node spends its time, and how fast it replies.
@@ -56,7 +56,7 @@ pub(in crate::checks) fn with_slow_clients(
 
     let now = node.snapshot.server_time(context.view.wall_clock);
     let recent = entries.iter().filter(|entry| now.seconds_since(entry.ended_at) <= seconds);
-    // A command inside a script has no client. The script has an entry of its own.
+    // Commands inside a script are skipped. They have no client address, and the script has an entry of its own.
     let recent = recent.filter(|entry| !entry.client_address.starts_with('?'));
     let by_client =
         group_by(recent, |entry| (&entry.name, &entry.client_name, strip_port(&entry.client_address)));
@@ -70,7 +70,7 @@ pub(in crate::checks) fn with_slow_clients(
     )
 }
 
-/// Describes entries with the same command and client, newest first.
+/// Describes slow log entries that have the same command and client, in one line. `entries` must have the newest first.
 fn describe_entries(entries: &[&SlowCommand]) -> String {
     let SlowCommand { name, client_name, client_address, .. } = entries[0];
     let command = name.as_deref().map_or_else(|| "a command".to_owned(), format_command);

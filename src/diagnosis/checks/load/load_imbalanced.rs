@@ -143,7 +143,7 @@ fn build_finding(context: &Context<'_>, node: Node<'_>, found: &[HighLoad<'_>]) 
 
     let loads = found.iter().map(|hot| (hot.name, hot.all.clone()));
     let mut stats: Vec<_> = hot_slots.iter().map(describe_hot_slot).collect();
-    // Released versions list the slots by their keys if no load was measured.
+    // If the load of the slots was not measured, `hottest_slots` lists them with their key counts, as released versions do.
     if stats.is_empty() {
         for stat in node.snapshot.slot_stats.iter().flatten() {
             stats.push((stat.slot.to_string(), EvidenceValue::map([("keys", Count(stat.keys))])));
@@ -169,7 +169,7 @@ fn build_finding(context: &Context<'_>, node: Node<'_>, found: &[HighLoad<'_>]) 
     let is_busy = found.iter().any(|load| load.name == COMMANDS);
     let finding =
         with_steps_for_commands(context, with_large_data(context, finding, data), is_busy.then_some(node));
-    // A plan by keys would promise nothing for a shard that is also busy.
+    // For a shard with too many commands, only a plan by commands is offered, because a plan by keys or memory may not lower its load.
     let load = if !is_busy {
         find_plan_for_data(context, node, found.iter().any(|load| load.name == MEMORY))
     } else if owners_measure(context, has_cpu_time) {
@@ -188,7 +188,7 @@ fn has_cpu_time(stat: &SlotStat) -> bool {
     stat.cpu_micros.is_some()
 }
 
-/// Sets the roles of the steps that find the cause of many commands. Without a node these steps are left out.
+/// Sets the roles for the steps that find out why the `busy` node gets so many commands. If `busy` is `None`, these steps are left out.
 fn with_steps_for_commands(context: &Context<'_>, finding: Finding, busy: Option<Node<'_>>) -> Finding {
     let hot_slots = busy.map_or(&[][..], |node| find_hot_slots(context, node));
     let slots = hot_slots.iter().take(SLOTS_IN_SUMMARY).map(|slot| slot.slot.to_string()).collect_vec();
@@ -219,8 +219,8 @@ fn list_owners_without_cpu_time<'a>(context: &Context<'a>) -> Vec<&'a Member> {
     owners
 }
 
-/// The value of `cluster-slot-stats-enabled` with which a running server measures CPU time. From Redis 8.6 on, `yes` includes
-/// memory, which only a server that starts can turn on.
+/// Returns the value of `cluster-slot-stats-enabled` that turns on CPU time per slot on a running server. From Redis 8.6 on that is
+/// `cpu`, because `yes` includes memory statistics, which can only be turned on at startup.
 fn choose_slot_stats(member: &Member) -> &'static str {
     if member.has_feature(Feature::KindsOfSlotStats) == Some(true) { "cpu" } else { "yes" }
 }

@@ -47,16 +47,16 @@ pub(in crate::checks) static CHECK: Check = check! {
     uncounted_harm: UncountedHarm::Delayed,
 };
 
-/// Counts the writes to the AOF that did not wait for the disk any longer, after 2 s.
+/// The INFO field that counts how often the server wrote to the AOF while an fsync had been running for more than 2 s.
 const DELAYED_FSYNCS: &str = "aof_delayed_fsync";
 
 /// Seconds after which the server counts an fsync as delayed.
 const FSYNC_DELAY: f64 = 2.0;
 
-/// Share of the time from which the work of a thread explains slow replies, whatever it was before.
+/// Busy share of the main thread from which its work counts as the cause of slow replies, even if it was as busy before.
 const BUSY: f64 = 0.8;
 
-/// How long a stall explains a late reply.
+/// Maximum age of a stall that is named as the cause of a late reply.
 const RECENT_STALL: std::time::Duration = minutes(1);
 
 fn evaluate(context: &Context<'_>) -> CheckState {
@@ -75,8 +75,8 @@ fn is_late(context: &Context<'_>, node: Node<'_>) -> bool {
     !node.snapshot.pings.was_overtaken(node.snapshot.queried_at) && !is_behind_lossy_path(context, node)
 }
 
-/// Whether the times of the replies show a lossy network, and not a slow node. Nodes without PINGs get too few requests to show a
-/// loss soon. So a loss on the paths to most primaries counts for these nodes, too.
+/// Whether packet loss on the way to a node explains its late replies. Nodes that the exporter does not PING get too few requests to
+/// show a loss soon. So the answer is also yes if more paths are lossy than half the number of primaries.
 fn is_behind_lossy_path(context: &Context<'_>, node: Node<'_>) -> bool {
     if find_load(context, node).is_some_and(is_thread_the_cause) {
         return false;
@@ -86,8 +86,9 @@ fn is_behind_lossy_path(context: &Context<'_>, node: Node<'_>) -> bool {
     find_packet_loss(context, node.member).is_some() || 2 * lossy > context.view.owners().count()
 }
 
-/// Returns the slow replies of a node that this check reports. In an overloaded shard, they are left to `shard_overloaded` until
-/// the longer hold of that check has passed. Then they count here, too: a load near the limit may never complete that hold.
+/// Returns the slow replies of a node that this check reports. In an overloaded shard they are left to `shard_overloaded`, but only for
+/// the hold time of that check. Afterwards they are reported here, too, because a load that varies around the limit may never last long
+/// enough for that alert.
 fn find_slow_replies(context: &Context<'_>, node: Node<'_>) -> Option<SlowReplies> {
     let load = find_load(context, node)?;
     let slow = load.slow_replies?;
@@ -191,7 +192,7 @@ fn is_network_slow(slow: &SlowReplies) -> bool {
     slow.are_most_nodes_late && slow.fall.is_some()
 }
 
-/// The longest recent stall with a known cause.
+/// Finds the longest stall of a node within `RECENT_STALL` whose cause is known.
 fn find_explained_stall<'a>(context: &Context<'a>, node: Node<'_>) -> Option<&'a Stall> {
     let since = context.view.polled_at.minus(RECENT_STALL);
     let stalls = find_load(context, node)?.stalls.iter();
@@ -285,7 +286,7 @@ fn find_slow_disk(context: &Context<'_>, node: Node<'_>) -> Option<Finding> {
         return None;
     }
 
-    // The alert about the stalls names the disk itself.
+    // If the disk causes stalls that page, this finding is left out, because that alert already names the disk.
     let stall = find_stall_since(context, node.member.id, context.view.polled_at.minus(RECENT_STALL));
     if stall.is_some_and(|stall| stall.cause == StallCause::Disk) && pages_for_stalls(context, node.member) {
         return None;

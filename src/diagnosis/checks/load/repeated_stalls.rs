@@ -18,7 +18,7 @@ pub(super) struct RepeatedStalls<'a> {
     pub(super) count: usize,
     pub(super) seconds: f64,
     pub(super) first_at: MonotonicTime,
-    /// The stalls with the cause that has taken most time.
+    /// The stalls of the main cause, which is the cause whose stalls have blocked the node longest in total.
     pub(super) main: Vec<&'a Stall>,
 }
 

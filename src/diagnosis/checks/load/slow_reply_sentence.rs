@@ -3,7 +3,7 @@
 use rce_cluster::model::formats::{capitalize, format_percent, format_short_time};
 use rce_trackers::load::SlowReplies;
 
-/// Share from which all replies count as slow.
+/// Share of slow replies from which the sentence has "replies" instead of a percentage of them.
 const ALL_REPLIES: f64 = 0.9;
 
 /// A sentence: `Replies take 280 ms instead of 1.0 ms.`

@@ -49,7 +49,7 @@ fn build_finding_for_single_nodes(context: &Context<'_>) -> Finding {
     let errors =
         EvidenceValue::map(view.failed_seeds.iter().map(|seed| (&seed.target, seed.error.to_string())));
 
-    // The exporter only knows its seeds, which may be some of the nodes.
+    // The seeds may be only some of the nodes, so placeholders fill the command up to the minimum of three.
     let missing = MIN_NODES.saturating_sub(alone.len());
     let mut addresses = addresses.chain(std::iter::repeat_n("NEW_HOST:NEW_PORT".to_owned(), missing));
     let replicas = if alone.len() >= 2 * MIN_NODES { 1 } else { 0 };

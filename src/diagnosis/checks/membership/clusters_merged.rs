@@ -66,10 +66,10 @@ fn compare_clusters(context: &Context<'_>, cluster: &Arc<str>, there: &BTreeSet<
     Some(add_separation(context, finding, &foreign))
 }
 
-/// Adds what the steps name that remove the nodes of the other cluster from this one. `foreign` are their ids.
+/// Adds the nodes and slots for the steps that separate two merged clusters. `foreign` are the ids of the other cluster's nodes.
 fn add_separation(context: &Context<'_>, finding: Finding, foreign: &BTreeSet<NodeId>) -> Finding {
     let own = context.view.members.iter().filter(|member| member.is_up() && !foreign.contains(&member.id));
-    // A node cannot forget the primary that it replicates.
+    // Nodes that replicate a foreign primary need their own step, because a node cannot forget the primary that it replicates.
     let (captured, remaining): (Vec<&Member>, Vec<&Member>) =
         own.partition(|member| member.primary.is_some_and(|primary| foreign.contains(&primary)));
 

@@ -6,7 +6,7 @@ use crate::checks::impact::measure_impact;
 use crate::checks::prelude::*;
 use rce_cluster::model::impact::Effect;
 
-/// The findings for nodes with slots, or for all others.
+/// Builds a finding for each node id that two servers use. `with_slots` selects the nodes that own slots, or else those that own none.
 pub(in crate::checks) fn find_duplicates(
     context: &Context<'_>,
     with_slots: bool,

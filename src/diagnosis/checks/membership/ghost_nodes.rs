@@ -63,7 +63,8 @@ fn ghost_reason(context: &Context<'_>, member: &Member) -> Option<&'static str> 
     (member.is_failed && member.is_primary() && member.slots.is_empty()).then_some("failed and without slots")
 }
 
-/// Whether the address of a member may stand for another one. People replace the addresses in a paste, often all by the same text.
+/// Whether the address of a member in a pasted node table may be anonymised. People often replace all addresses by the same text, so
+/// two equal addresses then do not show a ghost.
 fn has_masked_address(view: &ClusterView, member: &Member) -> bool {
     let is_ip =
         member.announced_address.as_ref().is_some_and(|address| address.host.parse::<IpAddr>().is_ok());
@@ -77,7 +78,7 @@ fn build_ghost_finding(context: &Context<'_>, member: &Member, why: &'static str
         tables.flat_map(|(table, _)| &table.reported_by).sorted().map(|index| &context.view.members[*index]);
     let viewers = peers.filter(|peer| peer.is_up() && peer.id != id).collect_vec();
 
-    // Two ids may share a label. The node that replies has it, and the ghost is named by its id.
+    // If a live node has the same address as the ghost, the label belongs to that node, and the ghost is named by its id.
     let name = if member.owns_label { member.label.to_string() } else { id.to_string() };
     let headline = format!("Ghost node {name} is still in {}.", format_count(viewers.len(), "node table"));
     let keep = reason_to_keep(context, member);

@@ -188,14 +188,15 @@ fn find_unknown_replicas(
     Some(finding)
 }
 
-/// Whether a replica has stopped its acknowledgements, and costs no memory yet. A primary keeps the connection to a dead host until
-/// `repl-timeout`, also if that node was forgotten meanwhile.
+/// Whether a replica in a primary's INFO is only a dead connection: it has stopped acknowledging, and its lag is still below the limit.
+/// A primary keeps the connection to a dead host until `repl-timeout`, even if that node was forgotten meanwhile.
 fn is_dead(context: &Context<'_>, primary: &Member, line: &ConnectedReplica) -> bool {
     let is_silent = line.acked_offset > 0 && line.ack_age_seconds > SILENT_SECONDS;
     is_silent && find_large_lag(context, primary, &Address::new(&line.ip, line.port)).is_none()
 }
 
-/// Bytes that a connected replica has not acknowledged, if they are above the limit. An acknowledgement can be a second old.
+/// Returns the bytes that a connected replica has not acknowledged, if they exceed `replication_lag_bytes`. One second of writes is
+/// added to that limit, because a replica acknowledges only once a second.
 fn find_large_lag(context: &Context<'_>, primary: &Member, address: &Address) -> Option<u64> {
     let replication = primary.replication()?;
     let line = replication.replicas.iter().find(|line| line.has_address(address) && line.acked_offset > 0)?;

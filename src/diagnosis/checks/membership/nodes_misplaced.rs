@@ -1,6 +1,6 @@
-//! Nodes do not add to what the shards survive: primaries without slots, with or without replicas; replicas of a shard that has
-//! two more than another; and nodes that came back after `CLUSTER FORGET`. Scaling out looks the same at first, which the hold
-//! covers. A primary with an open slot is not idle: as a replica, it would redirect the clients of that slot in a circle.
+//! Nodes that add nothing to the redundancy of the cluster: primaries without slots, spare replicas of a shard that has at least two
+//! more than another, and nodes that came back after `CLUSTER FORGET`. Scaling out looks the same at first, so the check has a long
+//! hold. A primary with an open slot is not reported, because as a replica it would redirect the clients of that slot in a circle.
 
 use crate::checks::prelude::*;
 use rce_cluster::shard::{list_complete_replicas, replicas_of};
@@ -44,7 +44,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         findings.push(finding.with_evidence("returned_at", context.time(*at)));
     }
 
-    // Nodes without slots may have the keys of uncovered slots.
+    // While slots are uncovered nothing is reported, because a node without slots may have their keys.
     if view.coverage.count_uncovered() > 0 {
         return Unknown(context.find_no_majority().unwrap_or_else(|| "slots are uncovered".to_owned()));
     }

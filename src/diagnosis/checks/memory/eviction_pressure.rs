@@ -42,7 +42,8 @@ pub(in crate::checks) static CHECK: Check = check! {
 /// By how much the hit rate in captures must be lower than since the start of the node.
 const COLLAPSE_DECREASE: f64 = 0.25;
 
-/// The reads that must show a collapse. With 200 reads, [`COLLAPSE_DECREASE`] is seven standard deviations.
+/// The fewest reads in a capture from which a collapse of the hit rate counts. With 200 reads, [`COLLAPSE_DECREASE`] is seven standard
+/// deviations, so it is no chance.
 const COLLAPSE_READS: f32 = 200.0;
 
 struct FallenHitRate {
@@ -148,7 +149,8 @@ fn find_fallen_hit_rate(context: &Context<'_>, node: Node<'_>, rates: &HitRate) 
     has_collapsed.then_some(FallenHitRate { hit_rate, before, when: "since the node started" })
 }
 
-/// Why a primary without a finding is not clear.
+/// Returns why the result for a primary without a finding is unknown, such as evictions without any reads. `None` if the primary is
+/// clear.
 fn find_doubt(node: Node<'_>, rates: &HitRate, evicted: f64) -> Option<String> {
     if evicted <= 0.0 {
         let may_go_on = rates.decrease.is_some() && !rates.is_measured;

@@ -5,8 +5,8 @@ use crate::checks::prelude::*;
 use rce_cluster::model::formats::format_with_commas;
 use rce_trackers::node_states::Contents;
 
-/// Adds to a finding what explains at least half of the last growth of a node's memory. If the node gets ever more small keys, a search for
-/// the largest keys does not help.
+/// Adds a sentence about what explains at least half of the recent growth of a node's memory. If that is a rising number of small keys,
+/// the finding gets the steps for many keys instead of the search for the largest ones.
 pub(in crate::checks) fn with_growth(context: &Context<'_>, mut finding: Finding, node: Node<'_>) -> Finding {
     let Seen { value: before, .. } = memory_before_growth(context, node.member.id) else { return finding };
     let Some(now) = Contents::from_node(node) else { return finding };

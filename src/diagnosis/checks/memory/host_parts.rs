@@ -26,7 +26,7 @@ impl PartKind {
     }
 }
 
-/// One part on all nodes of a host.
+/// One kind of memory use, summed over all nodes of a host.
 pub(super) struct HostPart<'a> {
     pub(super) kind: PartKind,
     pub(super) bytes: u64,
@@ -34,7 +34,7 @@ pub(super) struct HostPart<'a> {
     pub(super) node: Node<'a>,
 }
 
-/// The notable parts on a host with this much memory, the largest first.
+/// Lists the kinds of memory use that take more than `NAMED_SHARE` of a host's `memory`, the largest first.
 pub(super) fn find_host_parts<'a>(nodes: &[Node<'a>], memory: u64) -> Vec<HostPart<'a>> {
     let mut parts = Vec::new();
     for kind in [PartKind::Keys, PartKind::Fragmentation, PartKind::CopiedPages] {
@@ -70,7 +70,7 @@ pub(super) fn find_avoidable_part<'a, 'b>(
     })
 }
 
-/// A sentence about the parts, with a space before it; empty without any.
+/// Returns a sentence with the size of each part of a host's memory, with a space before it. It is empty if there are no parts.
 pub(super) fn describe_host_parts(context: &Context<'_>, parts: &[HostPart<'_>]) -> String {
     let mut texts = Vec::new();
     for HostPart { kind, bytes, node } in parts {

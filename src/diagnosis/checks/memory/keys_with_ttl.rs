@@ -5,7 +5,8 @@
 
 use crate::checks::prelude::*;
 
-/// Up to this many big keys are taken to have no TTL. More of them may be the large values of a cache.
+/// The estimate assumes that the big keys of a node have no TTL, if there are at most this many. More of them may be the large values
+/// of a cache.
 const MAX_BIG_KEYS: u64 = 10;
 
 /// Estimates the bytes of the keys with a TTL from INFO keysizes and from earlier polls. `None` if neither shows them.

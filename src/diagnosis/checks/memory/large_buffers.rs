@@ -15,7 +15,7 @@ const LINK_LIMIT: &str = "cluster-link-sendbuf-limit";
 /// share.
 pub(super) const LARGE_SHARE: f64 = 0.2;
 
-/// Share of the memory above which other kinds are named, too.
+/// Share of the memory above which a finding mentions a kind of buffer, or another use of memory, even if it is not the main cause.
 pub(super) const NAMED_SHARE: f64 = 0.05;
 
 /// Share of `maxmemory` to which a backlog is lowered, at most.
@@ -101,8 +101,8 @@ pub(super) fn with_buffer_sizes(mut finding: Finding, buffers: &[LargeBuffer<'_>
     finding.with_map("buffers", buffers.iter().map(|buffer| (buffer.kind.as_str(), Bytes(buffer.bytes))))
 }
 
-/// Selects the steps for a kind of buffer on a node. They are in the runbook of `memory_exhaustion`. A single bus link that
-/// does not drain is the cause, and begins the details.
+/// Selects the steps against a kind of buffer that fills a node. They are in the runbook of `memory_exhaustion`. If a single bus link
+/// does not drain, the details begin with that link, because it is the cause.
 pub(in crate::checks) fn with_steps_for_buffer(
     context: &Context<'_>,
     finding: Finding,
@@ -135,8 +135,8 @@ pub(in crate::checks) fn with_steps_for_buffer(
     }
 }
 
-/// The one peer that has not read most of what a node has queued on the cluster bus. Messages that are published to all
-/// peers fill all buffers alike.
+/// Finds the peer whose link holds more than half of a node's cluster bus send buffers. Returns `None` if there is no such peer, as
+/// with published messages, which fill all links alike.
 pub(in crate::checks) fn find_slow_peer<'a>(context: &Context<'a>, node: Node<'_>) -> Option<&'a Member> {
     let links = node.snapshot.bus_links.as_ref().ok()?;
     if links.buffer_used_max <= links.buffer_used / 2 {

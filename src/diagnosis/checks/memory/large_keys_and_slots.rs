@@ -8,10 +8,10 @@ use crate::checks::prelude::*;
 use rce_cluster::model::formats::format_percent;
 use rce_cluster::model::node_snapshot::SlotStat;
 
-/// Share of the keys or of the data of a node above which one slot fills it.
+/// A slot is named as filling a node if it has more than this share of the node's keys or data.
 const SLOT_SHARE: f64 = 0.5;
 
-/// Fewer keys are no reason to name their slot, unless the node has no others.
+/// The fewest keys that a slot must have to be named as filling a node, unless it has all keys of the node.
 const MIN_KEYS_IN_SLOT: u64 = 100;
 
 #[derive(Clone, Copy)]
@@ -66,8 +66,8 @@ pub(in crate::checks) fn with_large_data(
         .with_words("DATABASE", databases)
 }
 
-/// The measure by which a plan relieves a primary of data: `memory` if that is short, or `keys`. `None` if the plan would
-/// have to guess, or if no move of slots helps.
+/// Chooses the `--by` value for a plan of slot moves that relieves a primary of data. That is `memory` if memory is the problem and all
+/// primaries measure it per slot, or else `keys`. Returns `None` if the plan would have to guess, or if no move of slots helps.
 pub(in crate::checks) fn find_plan_for_data(
     context: &Context<'_>,
     node: Node<'_>,
@@ -88,7 +88,7 @@ pub(in crate::checks) fn find_plan_for_data(
     (is_counted && has_more_keys && node.find_big_keys().is_none()).then_some("keys")
 }
 
-/// Whether CLUSTER SLOT-STATS of every owner of slots has a value.
+/// Whether every primary with slots reports the CLUSTER SLOT-STATS field that `has_value` tests.
 pub(in crate::checks) fn owners_measure(context: &Context<'_>, has_value: fn(&SlotStat) -> bool) -> bool {
     context.view.owners().all(|owner| {
         context

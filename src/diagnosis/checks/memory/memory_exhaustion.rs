@@ -44,7 +44,7 @@ const MAX_BOUNDED_SHARE: f64 = 0.95;
 fn evaluate(context: &Context<'_>) -> CheckState {
     let primaries = context.replying_nodes().filter(has_limit).map(|node| evaluate_node(context, node));
     let hosts = context.hosts().all.iter().flat_map(|host| {
-        // Nodes with a limit are evaluated by it: enough memory of the machine does not make them clear.
+        // If all nodes of a host have a `maxmemory`, only findings about the host count. Free memory there does not make them clear.
         let have_limits = host.nodes.iter().all(has_limit);
         let results = evaluate_host(context, host).into_iter();
         results.filter(move |result| !have_limits || is_firing(result))
@@ -182,8 +182,9 @@ fn evaluate_host(context: &Context<'_>, host: &Host<'_>) -> Vec<CheckState> {
     ))]
 }
 
-/// Whether nodes together use no more memory than each of them reports for its machine. Nodes on several machines rarely add up to
-/// nearly the size of one. A configured size proves nothing, because it may be the limit of each container.
+/// Whether nodes with one address probably share a machine: their total RSS fits into the `total_system_memory` of each. Nodes on
+/// several machines rarely add up to nearly the size of one. The answer is no if `host_memory_bytes` is set, because that may be the
+/// limit of each container.
 fn fit_into_reported_memory(context: &Context<'_>, nodes: &[Node<'_>]) -> bool {
     let resident = nodes.iter().map(|node| node.amount("used_memory_rss")).fold(0, u64::saturating_add);
     context.limits.host_memory_bytes.is_none()

@@ -21,7 +21,7 @@ pub(super) fn with_steps_for_full_memory(context: &Context<'_>, finding: Finding
     let finding = with_large_data(context, finding, primary);
 
     if let Some(largest) = buffers.first() {
-        // The same writes fill the keys and the backlog.
+        // If the backlog is the largest buffer, the growth of the keys is named, too, because the same writes fill both.
         let written = if largest.kind == BufferKind::Backlog { primary } else { None };
         let finding = with_surge(context, finding, written);
         return with_steps_for_buffer(context, finding, node, largest.kind);
@@ -68,7 +68,8 @@ pub(super) fn with_steps_for_full_host(
     }
 }
 
-/// The primary of a node whose data takes a large share of this much memory. Replicas redirect commands about keys.
+/// Returns the primary on which to search for large keys, if the dataset of `node` takes more than `LARGE_SHARE` of `memory`. For a
+/// replica that is its primary, because replicas redirect commands about keys.
 pub(in crate::checks) fn find_much_data<'a>(
     context: &Context<'a>,
     node: Node<'_>,

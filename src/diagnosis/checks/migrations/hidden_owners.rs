@@ -1,5 +1,5 @@
-//! A target that has missed the failover of its source. It knows no working owner of the slots that it imports, and refuses
-//! commands. Other checks see these consequences, and must lead to the open slots.
+//! Recognises a migration target that has missed the failover of its source. It knows no working owner of the slots that it imports, so
+//! it refuses commands. Other checks report these symptoms, and use this module to name the open slots as the cause.
 
 use crate::checks::node_states::with_absent_nodes;
 use crate::checks::prelude::*;

@@ -4,7 +4,7 @@ use crate::checks::prelude::*;
 use rce_trackers::migrations::{FailedMigrate, MigrateCalls, MigrateError};
 
 pub(super) struct MigrationStallCause<'a> {
-    /// A part of the second sentence of the finding.
+    /// The cause as a clause for the details of the finding, such as `MIGRATE timed out (IOERR)`.
     pub(super) words: String,
     pub(super) failure: Option<&'a FailedMigrate>,
 }
@@ -63,7 +63,7 @@ fn describe_error(error: &MigrateError) -> String {
     format!("MIGRATE {words}")
 }
 
-/// Adds when `MIGRATE` has failed, and what follows from it.
+/// Adds to a finding what a failed `MIGRATE` means for its key, and the time of the failure if that is known.
 pub(super) fn add_failure(context: &Context<'_>, failure: &FailedMigrate, mut finding: Finding) -> Finding {
     finding.summary += match failure.error {
         MigrateError::TimedOut | MigrateError::NoReply => {

@@ -4,10 +4,10 @@ use crate::checks::prelude::*;
 use rce_cluster::model::eviction::Eviction;
 use rce_cluster::shard::is_cache;
 
-/// The memory that counts when a node receives slots.
+/// The memory limit that applies to the target of a slot migration, and how much of it is in use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MigrationMemory {
-    /// The node may evict any key, and its cluster is a cache: it makes space.
+    /// No limit applies: the node may evict any key and its cluster is a cache, so it makes space for the new keys.
     Evicts,
     /// The node's `maxmemory`, compared with what the server itself counts as used.
     OfNode {
@@ -37,7 +37,7 @@ impl MigrationMemory {
     }
 }
 
-/// The memory that counts when a node receives slots; `None` if it does not report it.
+/// Finds the memory limit and the usage of a node that receives slots. Returns `None` if the node does not report them.
 pub fn estimate_migration_memory(context: &Context<'_>, node: Node<'_>) -> Option<MigrationMemory> {
     let Some(maxmemory) = node.maxmemory() else {
         let (used, size) = context.hosts().host_memory(node.member)?;

@@ -45,7 +45,7 @@ fn build_finding(context: &Context<'_>, slow: LongMigrations<'_>) -> Finding {
     let left = keys
         .map_or(String::new(), |keys| format!(" {} left.", format_count_with(keys, "key is", "keys are")));
 
-    // A failure is known long before the migration counts as stalled.
+    // A failed MIGRATE is already named here, because it is known long before the migration counts as stalled.
     let cause = find_stall_cause(context, source, target, &slots).filter(|cause| cause.failure.is_some());
     let failed = cause.as_ref().map_or(String::new(), |cause| format!(" {}.", capitalize(&cause.words)));
     let at_least = if open.iter().any(|open| is_age_unknown(context, open)) { "at least " } else { "" };

@@ -6,7 +6,8 @@ use rce_cluster::shard::{list_absent_nodes, would_take_unassigned_slots};
 
 const MAX_NAMED_NODES: usize = 3;
 
-/// Gives the role [`role::ABSENT`] to the absent nodes in the shards of these nodes. Pasted text does not show which nodes run.
+/// Makes the steps of a finding wait for the absent nodes in the shards of `nodes`, by giving them [`role::ABSENT`]. Does nothing for
+/// pasted text, because that does not show which nodes run.
 pub(in crate::checks) fn with_absent_nodes(
     context: &Context<'_>,
     finding: Finding,
@@ -29,9 +30,11 @@ pub(in crate::checks) fn with_absent_nodes_of_its_shards(context: &Context<'_>, 
     with_absent_nodes(context, finding, &nodes)
 }
 
-/// For a finding whose steps assign slots: keeps them from waiting for a replaced primary, which would take these slots.
+/// Keeps the steps that assign slots from waiting for a replaced primary, and warns against starting it, because it would take these
+/// slots.
 ///
-/// The replicas of a primary that replies are not awaited then either, because one repair of a host or a network can bring back all.
+/// In that case the steps do not wait for the replicas of a live primary either. The repair of a host or a network that brings them
+/// back could bring back the replaced primary, too.
 pub(in crate::checks) fn without_former_owners(context: &Context<'_>, finding: Finding) -> Finding {
     let view = context.view;
     let absent = finding.nodes_with_role(role::ABSENT).iter().filter_map(|id| view.member(*id));

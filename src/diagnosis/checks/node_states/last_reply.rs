@@ -7,7 +7,7 @@ use rce_cluster::model::time::WallTime;
 /// The most seconds from the start of a server until it has read `nodes.conf`. Servers count their uptime in whole seconds.
 const START_SECONDS: f64 = 2.0;
 
-/// Time for which a node may have run unobserved before its failure, in seconds, for its last reply to count.
+/// The last reply of a node counts as its state at failure if the node ran for at most this many seconds, plus two polls, afterwards.
 const MAX_UNSEEN_SECONDS: f64 = 60.0;
 
 /// Seconds since a peer last received a pong from the node; the smallest value of all peers whose node table row of the

@@ -7,7 +7,7 @@ use rce_cluster::model::errors::ErrorCause;
 use rce_cluster::shard::Presence;
 use rce_trackers::node_states::Work;
 
-/// The work of a node that is silent now; `None` if it had none, or if the exporter did not see it until it fell silent.
+/// Returns what a node that does not reply was last seen doing. `None` if that was nothing notable, or if the node ran on unobserved.
 fn find_last_work<'a>(context: &Context<'a>, member: &Member) -> Option<&'a Work> {
     match work_before_silence(context, member.id) {
         _ if member.info().is_some() || member.is_busy() => None,
@@ -24,7 +24,8 @@ pub(in crate::checks) fn is_blocked_by_its_work(context: &Context<'_>, member: &
         && find_last_work(context, member).is_some_and(can_block)
 }
 
-/// The sentences about a node that is silent now, each with a space before it; empty if its work is not known.
+/// Describes what a node that does not reply was last seen doing, and what that suggests as the cause. Each sentence has a space before
+/// it. The text is empty if the work is not known.
 pub(in crate::checks) fn describe_last_work(context: &Context<'_>, member: &Member) -> String {
     let Some(work) = find_last_work(context, member) else { return String::new() };
     let has_ended = context.view.find_presence(member) == Presence::Stopped;
@@ -46,7 +47,7 @@ pub(in crate::checks) fn describe_last_work(context: &Context<'_>, member: &Memb
     format!(" When last seen, it was {}.{meaning}", describe_work(work))
 }
 
-/// The words that follow "it was".
+/// Describes the work of a node in a phrase that follows "it was", such as `loading its keys`.
 pub(in crate::checks) fn describe_work(work: &Work) -> String {
     match work {
         Work::ReceivingSync => "receiving a full sync",

@@ -5,16 +5,16 @@ use super::series::has_series_ended;
 use crate::checks::prelude::*;
 use rce_trackers::load::{LinkDelay, PacketLoss, STALL_WINDOW};
 
-/// Bytes per second below which no link is full.
+/// Traffic in bytes per second below which the network link of a node never counts as saturated.
 const MIN_BYTES: f64 = 250e3;
 /// Factor by which the traffic of a burst exceeds that of the times without a delay.
 const BURST_FACTOR: f64 = 2.0;
-/// Number of intervals between polls that must have a burst and a delay.
+/// The fewest poll intervals with both a traffic burst and a delayed reply that show a saturated link.
 const MIN_BURSTS: usize = 3;
-/// Share of the delays that must fall into bursts.
+/// Share of the total delay that must coincide with traffic bursts for a link to count as saturated.
 const MIN_SHARE_IN_BURSTS: f64 = 0.75;
 
-/// The delays of the last five minutes that came with bursts of traffic.
+/// A saturated network link of a node: the reply delays of the last five minutes that coincided with bursts of its traffic.
 pub(in crate::checks) struct FullLink {
     pub(in crate::checks) seconds: f64,
     /// The delay with the most traffic.
@@ -45,7 +45,8 @@ fn is_in_burst(delay: &LinkDelay) -> bool {
     delay.calm_bytes.is_some_and(|calm| delay.bytes >= MIN_BYTES.max(calm * BURST_FACTOR))
 }
 
-/// The heavy loss on the path to a node, unless its own load explains that single connections wait.
+/// Returns the heavy packet loss on the path to a node. Returns `None` if the node or its link is saturated, because that delays single
+/// connections in the same way.
 pub(in crate::checks) fn find_packet_loss(context: &Context<'_>, member: &Member) -> Option<PacketLoss> {
     let index = context.view.index_of(member.id)?;
     let load = context.history.loads.get(index)?;

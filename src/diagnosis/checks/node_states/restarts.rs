@@ -55,7 +55,7 @@ pub(in crate::checks) struct Restarts<'a> {
 }
 
 impl<'a> Restarts<'a> {
-    /// Sums up the restarts; `None` if there are none.
+    /// Groups the restarts by their probable cause, and picks a typical one. Returns `None` if there are no restarts.
     pub(in crate::checks) fn new(all: Vec<&'a Restart>) -> Option<Self> {
         let with_sign = all.iter().filter(|restart| restart.sign.is_some());
         let by_cause = group_by(with_sign, |restart| choose_situation(restart));
@@ -83,7 +83,7 @@ impl<'a> Restarts<'a> {
         format!("{} restarted{times}", nodes.iter().join(" and "))
     }
 
-    /// The sentences about the previous process, each with a space before it.
+    /// Describes the memory of the process before the typical restart, and what may have ended it. Each sentence has a space before it.
     pub(in crate::checks) fn describe_process(&self) -> String {
         self.typical.describe_memory() + describe_possible_causes(self.typical.sign)
     }
@@ -107,7 +107,7 @@ impl<'a> Restarts<'a> {
             .with_optional_evidence("memory_before_restart", self.typical.last_seen.memory.map(Bytes))
     }
 
-    /// Sets the situation and its nodes.
+    /// Gives a finding the situation for the probable cause of the restarts, and the restarted nodes for its steps.
     pub(in crate::checks) fn add_steps(&self, context: &Context<'_>, finding: Finding) -> Finding {
         let ids = self.all.iter().map(|restart| restart.node).sorted().dedup();
         let nodes = ids.filter_map(|id| context.view.member(id)).collect_vec();
@@ -124,7 +124,8 @@ impl<'a> Restarts<'a> {
     }
 }
 
-/// A sentence with the causes that fit a sign, with a space before it. No reply shows how a process has ended.
+/// Returns a sentence, with a space before it, about what may have ended a process that showed this `sign` before its restart. It names
+/// several causes, because no reply shows how a process has ended.
 fn describe_possible_causes(sign: Option<RestartSign>) -> &'static str {
     match sign {
         Some(RestartSign::MemoryGrew(_) | RestartSign::HostMemoryFull(_) | RestartSign::Fork) => {

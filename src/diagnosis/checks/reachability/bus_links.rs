@@ -7,10 +7,10 @@ use crate::checks::prelude::*;
 /// By how much the port of the cluster bus is higher than the client port, unless `cluster-port` is set.
 const BUS_PORT_OFFSET: u16 = 10_000;
 
-/// The peers that had no link to a live node in this poll and the one before, by the id of the node. A link that breaks is
-/// usually back within a second. If the node still connects to these peers itself, they do not flag it.
+/// Finds, for each live node, the peers that had no bus link to it in both this poll and the previous one. One poll is not enough,
+/// because a broken link is usually back within a second. These peers do not flag the node as long as it still connects to them.
 pub(super) fn find_lost_bus_links<'a>(context: &Context<'a>) -> BTreeMap<NodeId, Vec<&'a Member>> {
-    // Peers are connected to one of two servers with the same id.
+    // A node id that two servers use is skipped, because each peer is connected to only one of them.
     let live = context
         .view
         .ids()
@@ -46,8 +46,9 @@ pub(super) fn find_lost_bus_links<'a>(context: &Context<'a>) -> BTreeMap<NodeId,
     lost.into_iter().filter(|(_, peers)| !peers.is_empty()).collect()
 }
 
-/// Whether a link that is down has not worked since the previous poll. Each `CLUSTER MEET` of a known node closes that link for a
-/// moment. A new pong in whole seconds proves nothing, because gossip passes it on from other nodes.
+/// Whether a peer's link to the node `id`, which is down now, has not worked since the previous poll. `before` and `now` are that peer
+/// in the two polls. A new pong shows that the link has worked, as when each `CLUSTER MEET` closes it for a moment. A pong time in
+/// whole seconds does not count, because such times come by gossip from other nodes.
 fn has_stayed_down(before: &Member, now: &Member, id: NodeId) -> bool {
     if !before.is_disconnected_from(id) {
         return false;
@@ -66,7 +67,8 @@ fn has_stayed_down(before: &Member, now: &Member, id: NodeId) -> bool {
     !is_new || is_whole_second
 }
 
-/// A sentence about a setting of a live node that keeps most peers from its cluster bus; empty without one.
+/// Returns a sentence, with a space before it, if the `tls-cluster` of a node differs from that of at least half of the nodes, which
+/// then cannot connect to its cluster bus. Otherwise the text is empty.
 pub(super) fn describe_bus_difference(context: &Context<'_>, member: &Member) -> String {
     let Some(own) = member.setting("tls-cluster") else { return String::new() };
     let (with_tls, all) = *context.cache.tls_buses.get_or_init(|| {

@@ -70,7 +70,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         return Unknown(format!("{node} has closed full bus links, and it is not known when"));
     }
 
-    // Where nobody can read the limit, the counter of closed links stands in for it.
+    // If no user can be allowed to run CONFIG GET, the limit stays unknown. The node is then clear as long as it closes no links.
     let is_counter_enough = closed.is_some()
         && context.lacks_command(node, CommandId::ConfigGet)
         && !context.has_disabled_config(node);
@@ -84,7 +84,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
 fn has_full_buffer(context: &Context<'_>, node: Node<'_>) -> Option<bool> {
     let limit = match node.snapshot.bus_link_buffer_limit() {
         Some(limit) => limit,
-        // The server is older than the setting.
+        // The server has neither the setting nor its counter, so it is too old to have a limit.
         None if node.snapshot.settings.is_ok() && count_closed_links(node.snapshot).is_none() => 0,
         None => return None,
     };
@@ -109,7 +109,7 @@ fn find_fullest_buffer(node: Node<'_>) -> Option<FullestBuffer> {
 
 fn build_finding(context: &Context<'_>, node: Node<'_>, queue: &BusQueue, is_full: bool) -> Finding {
     let buffer = find_fullest_buffer(node);
-    // Between two closings, the buffer is full only for a moment. Naming that would change the text of the alert again and again.
+    // While links are being closed, a full buffer is not named. It is full only for moments, so the alert text would keep changing.
     let full_buffer = if is_full && queue.closed_links.is_none() { buffer } else { None };
     let mut signs = list_signs(context, queue, full_buffer).into_iter();
     let worst = signs.next().unwrap_or_else(|| "its send buffers keep growing".to_owned());

@@ -116,7 +116,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     finding.into()
 }
 
-/// The seeds with the names that the user gave them, while none has led to a node. A capture has only their addresses.
+/// Lists the seeds as the user configured them, if seeds have failed. A capture has no configuration, so their addresses are used then.
 fn list_given_seeds(view: &ClusterView) -> Vec<&Target> {
     if view.failed_seeds.is_empty() || view.operator.seeds.is_empty() {
         return view.failed_seeds.iter().map(|seed| &seed.target).collect();
@@ -124,7 +124,8 @@ fn list_given_seeds(view: &ClusterView) -> Vec<&Target> {
     view.operator.seeds.iter().collect()
 }
 
-/// Whether the node that replies at the address of a member knows no other. One of another cluster may have got the address.
+/// Whether the new node that replies at the address of a member knows no other node. If it knows others, it belongs to another cluster
+/// that has got the address.
 fn is_replaced_by_single_node(view: &ClusterView, member: &Member) -> bool {
     view.non_members.iter().any(|node| Some(node.id) == member.replaced_by && node.node_count == 1)
 }
@@ -143,7 +144,7 @@ fn find_situation(error: &QueryError) -> &'static str {
     }
 }
 
-/// Adds what the steps name that give the former primaries their slots back. `members` are the nodes with new ids.
+/// Adds the servers and slots for the steps that give the former primaries their slots back. `members` are the nodes with new ids.
 fn add_former_slots(finding: Finding, members: &[&Member]) -> Finding {
     let mut targets = Vec::new();
     let mut slots = Vec::new();
@@ -191,7 +192,7 @@ fn count_silent_nodes(view: &ClusterView) -> usize {
     view.members.iter().filter(is_silent).filter(|node| node.info().is_none()).count()
 }
 
-/// No seed has led to the cluster yet, and the errors show what to change in the configuration.
+/// Returns a note with advice on the configuration, if seeds fail with errors that show what to change.
 pub(in crate::checks) fn note_failing_seeds(context: &Context<'_>) -> Option<Note> {
     let seeds = context.view.failed_seeds.iter();
     let advice = seeds.filter_map(|seed| Some((&seed.target, seed.cause.advice()?))).collect_vec();

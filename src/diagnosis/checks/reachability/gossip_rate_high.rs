@@ -45,7 +45,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     metrics: &["node_bus_messages_sent_total", "bus_messages_expected_per_second"],
 };
 
-/// Seconds that a rate covers at most, without the time between two polls.
+/// The longest time that a message rate covers, in seconds, before one poll interval is added.
 const RATE_SECONDS: f64 = 65.0;
 
 /// Whether a node gave or received slots in the time that its rate covers.
@@ -125,14 +125,15 @@ fn measure_pings_to_failed_peers(context: &Context<'_>, node: Node<'_>, rate: f6
     let view = context.view;
     let is_missed = |peer: &Member| !peer.is_up() && view.find_peer_contact(peer).missing > 0;
     let has_failed_peer = view.members.iter().any(|peer| peer.flagged_by > 0 || is_missed(peer));
-    // The rate stays high for a minute after the peer has returned.
+    // Unanswered pings are also left out once the high rate has ended, because the average stays high for a minute after a peer
+    // returns.
     let has_ended = measure_fluctuation(context, node, rate, ClusterInfo::gossip_messages_sent)
         != Fluctuation::OngoingRate;
 
     if has_failed_peer || has_ended { unanswered } else { 0.0 }
 }
 
-/// Why a rate above the limit may be harmless.
+/// Returns why a message rate above the limit may be harmless: a reshard, or an unknown node timeout. The result is unknown then.
 fn find_excuse(context: &Context<'_>, node: Node<'_>, rate: f64) -> Option<String> {
     if has_moved_slots(context, node) {
         return Some(format!("{node} takes part in a reshard, which may explain its bus messages"));
@@ -198,7 +199,8 @@ fn build_publish_finding(context: &Context<'_>, node: Node<'_>, load: PublishLoa
         .in_situation("publish")
 }
 
-/// Compares the rate of a counter in the last minute with its rate since the previous poll.
+/// Decides whether a high `rate` of the last minute still goes on, by comparing it with the rate of the same counter since the previous
+/// poll.
 fn measure_fluctuation(
     context: &Context<'_>,
     node: Node<'_>,

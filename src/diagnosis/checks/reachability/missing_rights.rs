@@ -67,7 +67,8 @@ impl<'a> MissingRights<'a> {
         self.acl_command().into_iter().map(quote_for_shell).join(" ")
     }
 
-    /// The shell commands that add the permissions, one for each node. On a managed service, it is the way of the provider instead.
+    /// Returns the shell commands that add the permissions, one for each node. If a managed service refuses ACL SETUSER, returns the
+    /// provider's replacement for it instead.
     pub(super) fn shell_commands(&self, context: &Context<'_>) -> Vec<String> {
         let facts = &context.view.facts;
         let command = self.quoted_acl_line();

@@ -126,8 +126,8 @@ fn build_finding(context: &Context<'_>, member: &Member) -> Finding {
         .with_optional_evidence("error", member.query_error().map(ToString::to_string))
 }
 
-/// Whether somebody has probably declared a primary dead: its slots went to another shard, or its replica was promoted by force while
-/// the host was silent.
+/// Whether an operator has probably replaced a failed primary by force. The signs are a CLUSTER BUMPEPOCH if it has no successor, or a
+/// forced CLUSTER FAILOVER of its successor while the primary may still run.
 fn was_replaced_by_hand(view: &ClusterView, node: &Member) -> bool {
     if view.is_pasted || node.is_up() || !node.is_primary() || node.owns_slots() || node.config_epoch == 0 {
         return false;

@@ -13,7 +13,8 @@ use rce_cluster::model::finding::NodeGroup;
 /// The situation in which peers do not reach the cluster bus port of a node.
 const BLOCKED_BUS_PORT: &str = "blocked_bus_port";
 
-/// Number of nodes, each flagged by several peers, from which one faulty node cannot be the explanation.
+/// The findings are joined into one problem if at least this many nodes are each flagged by several peers. One faulty node cannot cause
+/// that.
 const MIN_SUSPECTS: usize = 3;
 
 pub static CHECK: Check = check! {
@@ -131,7 +132,8 @@ fn build_finding(
         ),
     };
 
-    // During a split brain, nobody may open a port before the loser is saved.
+    // The hint to open the bus port is left out during a split brain, because the losing primary would delete its keys before they are
+    // saved.
     if listens_on.is_none() && view.coverage.conflicting.is_empty() {
         let count = if flagged_by.count == 0 { without_link.len() } else { flagged_by.count };
         details += &format!(" Is its bus port {port} open to {}?", choose_form(count, "that peer", "them"));

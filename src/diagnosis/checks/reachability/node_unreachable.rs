@@ -124,7 +124,7 @@ fn evaluate_member(context: &Context<'_>, member: &Member) -> Option<Finding> {
     );
     let mut finding = build_finding(context, member, format!("No reply from {member}."), error, cause)
         .with_details(details);
-    // Until its peers flag it, no other finding names these slots. That takes as long as the node timeout.
+    // A stopped primary's impact is stated here, because no other finding names its slots until peers flag it after the node timeout.
     if signs.has_ended && signs.outage.is_none() && member.owns_slots() {
         finding = finding.with_impact(measure_impact(context, Effect::CommandsFail, &member.slots));
     }
@@ -138,8 +138,8 @@ fn evaluate_member(context: &Context<'_>, member: &Member) -> Option<Finding> {
         None => finding.in_situation(find_situation(error).unwrap_or(situation::NO_CONNECTION)),
     };
 
-    // Starting a silent owner at once can delete the keys that the steps for its slots rescue first. An error with a remedy of its
-    // own, such as a running script, keeps its steps.
+    // The steps are left to `slots_uncovered`, because starting the primary at once can delete keys that those steps save first. An
+    // error with a remedy of its own, such as a running script, keeps its steps.
     if signs.is_uncovered && [NO_REPLY, situation::NO_CONNECTION].contains(&finding.situation) {
         return Some(finding.with_repair_by("slots_uncovered", Some(member)));
     }

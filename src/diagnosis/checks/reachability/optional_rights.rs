@@ -5,7 +5,8 @@ use crate::checks::Note;
 use crate::checks::prelude::*;
 use rce_cluster::commands::{CONFIG_GET_WARNING, CommandId, Need};
 
-/// The notes on refused optional commands. CONFIG GET has its own, so that nobody grants it together with harmless permissions.
+/// Returns the notes about optional commands that nodes refuse. CONFIG GET gets a separate note with a warning, so that nobody grants
+/// it unknowingly together with harmless permissions.
 pub(in crate::checks) fn note_optional_rights(context: &Context<'_>) -> Vec<Note> {
     if !context.view.facts.can_grant_rights {
         return Vec::new();

@@ -15,8 +15,8 @@ pub(super) fn list_query_errors<'a>(
     members.chain(seeds.map(|seed| (seed.target.to_string(), &seed.error, seed.cause)))
 }
 
-/// Whether the nodes that could not be queried are missing because they reject the login of the exporter: most of them
-/// do, or any seed while no node of the cluster is known.
+/// Whether the exporter is locked out: most of the nodes that could not be queried reject its login. While no node of the cluster is
+/// known, one seed that rejects it is enough.
 pub(super) fn is_locked_out(context: &Context<'_>) -> bool {
     let causes = context.view.members.iter().filter_map(Member::error_cause);
     let rejecting = causes.clone().filter(|cause| cause.is_login_failure()).count();
@@ -24,8 +24,8 @@ pub(super) fn is_locked_out(context: &Context<'_>) -> bool {
         || context.view.failed_seeds.iter().any(|seed| seed.cause.is_login_failure())
 }
 
-/// Whether no node is known because something else replies at the seeds. If most of them do not reply at all, the cluster may
-/// be down.
+/// Whether the seeds are wrong: no node is known, and at least half of the failed seeds lead to a server that is no cluster node. With
+/// fewer, the cluster may be down instead.
 pub(super) fn has_wrong_seeds(context: &Context<'_>) -> bool {
     let seeds = &context.view.failed_seeds;
     let wrong = seeds.iter().filter(|seed| seed.cause.describe_wrong_server().is_some()).count();

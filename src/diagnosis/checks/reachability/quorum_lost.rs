@@ -34,8 +34,9 @@ pub static CHECK: Check = check! {
     metrics: &["voting_primaries_reachable", "quorum_size"],
 };
 
-/// Whether the `away` nodes explain the lost quorum, whose steps then become those of their group. In a split brain, a finding with
-/// primaries that are down or have a wrong bus port stays apart, because its steps do not hold the losing primaries.
+/// Whether the `away` nodes explain the lost quorum. If so, the steps of this finding become the steps of their group. In a split
+/// brain, a finding with primaries that are down or have a wrong bus port stays separate, because its steps do not protect the keys of
+/// the losing primaries.
 fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {
     let is_split = !away.view.coverage.conflicting.is_empty();
     let needs_own_steps = [DOWN, role::WRONG].iter().any(|role| !finding.nodes_with_role(role).is_empty());
@@ -126,7 +127,8 @@ fn build_finding(context: &Context<'_>, reachable: &Votes, voters: usize) -> Fin
     add_recovery(context, finding, &down)
 }
 
-/// Adds how the primaries that are `down` come back. A silent one may still run, and is resumed.
+/// Adds the roles for the steps that bring back the primaries that are `down`. A silent primary may still run, so it is resumed. A
+/// stopped one is started, or replaced by a replica.
 fn add_recovery(context: &Context<'_>, finding: Finding, down: &[&Member]) -> Finding {
     let (stopped, silent): (Vec<&Member>, Vec<&Member>) =
         down.iter().partition(|primary| context.view.find_presence(primary) == Presence::Stopped);

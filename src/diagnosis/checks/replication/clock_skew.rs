@@ -26,7 +26,8 @@ pub(in crate::checks) static CHECK: Check = check! {
     metrics: &["node_clock_offset_seconds"],
 };
 
-/// Seconds by which all nodes may differ from the exporter, even with a lower limit. Such a difference changes no expiry in a failover.
+/// An offset of all nodes from the exporter's clock is ignored up to this many seconds, even if `clock_skew_seconds` is lower. A common
+/// offset changes no expiry in a failover.
 const MIN_COMMON_OFFSET: f64 = 5.0;
 
 /// Bounds of the offset of a node's clock from the exporter's wall clock, in seconds; positive if the node is ahead.
@@ -117,7 +118,8 @@ pub(in crate::checks) fn note_exporter_clock(context: &Context<'_>) -> Option<No
     Some(Note { code: "exporter_clock_differs", content, shell_commands: Vec::new() })
 }
 
-/// Seconds by which every clock is at least ahead of the exporter's; negative if all are behind.
+/// Returns the seconds by which all node clocks are at least ahead of the exporter's clock. The value is negative if all are behind,
+/// and 0 if they are not all on one side.
 fn measure_common_offset(clocks: &[OffsetBounds<'_>]) -> Option<f64> {
     let lowest = clocks.iter().map(|clock| clock.low).reduce(f64::min)?;
     let highest = clocks.iter().map(|clock| clock.high).reduce(f64::max)?;

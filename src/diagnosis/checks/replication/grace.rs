@@ -8,15 +8,16 @@ use crate::checks::prelude::*;
 use rce_trackers::replication::Pace;
 use rce_trackers::requests::serves_clients;
 
-/// Longest remaining time of one phase of a full sync. Large datasets need that long, and `failover_not_ready` reports a shard that
-/// has no other replica meanwhile.
+/// The longest time that the current phase of a full sync may still take during a grace. It is long because large datasets need it.
+/// `failover_not_ready` still reports a shard that has no other replica meanwhile.
 pub(super) const MAX_SYNC_TIME: Duration = hours(1);
 
 /// The longest time that a replica may still need to catch up during a grace. The time is short, because a failover can promote such a
 /// replica and then loses writes.
 pub(super) const MAX_CATCH_UP_TIME: Duration = minutes(5);
 
-/// Time after a failover in which the rates of the old primary can still have the requests that it served as the primary.
+/// Time after a failover in which the old primary counts as having no readers, because its rates still include its requests as a
+/// primary.
 const TIME_OF_OLD_RATES: Duration = minutes(1);
 
 /// The sentence for a finding about a replica with readers.

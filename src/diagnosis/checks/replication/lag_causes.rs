@@ -19,12 +19,12 @@ const STALLED_SECONDS: u64 = 5;
 const BUSY: f64 = 0.8;
 /// Busy share below which the main thread has time to spare.
 const IDLE: f64 = 0.5;
-/// Seconds from which single calls hold up replication, even if the thread rests between them.
+/// Duration in seconds from which single calls of a command can hold up replication, even if the thread is idle between them.
 const LONG_CALL: f64 = 0.1;
-/// Seconds of a reply that no distance explains.
+/// Response time in seconds that network distance cannot explain. A replica whose fastest reply takes this long does not count as idle.
 const SLOW_REPLY: f64 = 0.25;
-/// Seconds by which even the fastest reply of a replica may be later than that of its primary. Beyond them, a replica with an AOF
-/// that does not report its waiting may wait for its disk.
+/// Seconds by which the fastest reply of a replica may be slower than that of its primary. If it is slower still, and the replica has
+/// an AOF but reports no event loop times, it may be waiting for its disk.
 const UNEXPLAINED_DELAY: f64 = 0.005;
 /// Factor by which the writes of a burst come faster than those before or after it.
 const BURST: f64 = 2.0;
@@ -188,7 +188,8 @@ fn explain_busy(
     })
 }
 
-/// Whether the work of a replica comes from its primary, and not from its clients. The primary gets no replies.
+/// Whether a replica is busy with writes from its primary, and not with its own clients. For network load it must also receive more
+/// than it sends, because a replica sends no replies to its primary.
 fn is_applying_writes(time: &TimeUse, activity: Activity) -> bool {
     let is_from_primary = time.commands.first().is_some_and(|command| command.name.is_replicated());
     is_from_primary

@@ -10,7 +10,7 @@ use rce_cluster::model::formats::format_byte_rate;
 /// The longest forecast of when a buffer is full, in seconds. The rates of the last moments predict nothing beyond that time.
 const MAX_FORECAST: f64 = 86_400.0;
 
-/// Starts a finding. `ending` is the last sentence of its summary.
+/// Starts the finding about a lagging replica, with the cause, the trend and the outlook. `ending` is the last sentence of its summary.
 pub(super) fn start_finding(context: &Context<'_>, replica: &LaggingReplica<'_>, ending: &str) -> Finding {
     let LaggingReplica { member, primary, lag, details, .. } = *replica;
     let LagExplanation { cause, text: reason } = explain_lag(context, replica);
@@ -68,7 +68,8 @@ pub(super) fn start_finding(context: &Context<'_>, replica: &LaggingReplica<'_>,
 
 fn describe_trend(replica: &LaggingReplica<'_>, cause: LagCause) -> Option<String> {
     let rates = replica.details.rates?;
-    // A large write counts as applied only when all of it has arrived.
+    // For a large write the trend is that of the bytes not yet received, because the lag does not shrink until the whole write has
+    // arrived.
     let (what, bytes, growth) = match cause {
         LagCause::LargeWrite => ("What has not arrived", replica.queued_bytes(), rates.queue_growth()),
         _ => ("The lag", replica.lag.bytes, rates.lag_growth()),

@@ -4,7 +4,7 @@ use super::lagging_replica::LaggingReplica;
 use super::{replication_lag, replication_lag_critical};
 use crate::checks::prelude::*;
 
-/// Returns the lowest limit of each member, by its index; `None` if no check judges its lag.
+/// Returns, for each member by its index, the lowest lag in bytes above which it gets a finding; `None` if no check judges its lag.
 pub fn list_lag_limits(context: &Context<'_>) -> Vec<Option<u64>> {
     (0..context.view.members.len()).map(|index| find_lowest_limit(context, index)).collect()
 }

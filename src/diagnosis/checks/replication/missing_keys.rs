@@ -1,4 +1,4 @@
-//! The finding for a replica whose offset hides that it lacks most keys.
+//! The finding for a replica that lacks most keys of its primary, although its replication offset shows no such lag.
 
 use crate::checks::prelude::*;
 use rce_cluster::shard::find_missing_keys;

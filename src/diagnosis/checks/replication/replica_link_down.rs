@@ -164,7 +164,8 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
                 .guarding_last_copy()
         }
         Some(primary) if primary.has_hold() && primary.has_replica_waiting_for_sync() => {
-            // Somebody has begun a rescue. `repair release` has no history, and refuses unless the replies show that no key is lost.
+            // The primary holds back full syncs, so somebody has begun to rescue keys. The replica's keys are saved unless the current
+            // replies show that it is only a copy, because `repair release` has no history and refuses in any other case.
             let is_copy = keys == Some(0)
                 || primary.has_keys_of(node.member)
                 || is_spare_copy(context.view, node.member);

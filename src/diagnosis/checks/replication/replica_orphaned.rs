@@ -92,8 +92,8 @@ fn describe_primary(context: &Context<'_>, primary: Option<NodeId>, link_up: boo
     }
 }
 
-/// Whether a node was a replica in the previous poll, too: after a planned failover, the other replicas follow the old primary
-/// for a moment. The first poll has no previous one.
+/// Whether a node was already a replica in the previous poll. One poll is not enough, because after a planned failover the other
+/// replicas follow the old primary for a moment. In the first poll the answer is yes.
 fn was_replica(context: &Context<'_>, id: NodeId) -> bool {
     let previous = context.previous.view.as_ref();
     previous.is_none_or(|view| view.member(id).is_some_and(|member| member.role == Some(Role::Replica)))

@@ -11,9 +11,9 @@
 //!
 //! The seconds do not count while a replica that catches up after a sync has a grace: see `grace`.
 //!
-//! A pause that began before the first poll is reported at
-//! once, because its age is unknown. `behind` comes from the offsets of the last 120 polls, and is a minimum if the replica is
-//! further behind. The rates are those of the last 20 seconds, and `link_closes_in` assumes that they stay so.
+//! A pause of the replica that began before the first poll is reported at once, because its age is unknown. The evidence `behind` comes
+//! from the offsets of the last 120 polls, and is a minimum if the replica is further behind. The rates are those of the last 20
+//! seconds, and `link_closes_in` assumes that they stay so.
 
 use super::grace::{MAX_CATCH_UP_TIME, has_grace};
 use super::lag_causes::is_paused;
@@ -75,7 +75,7 @@ fn find_lag(context: &Context<'_>, replica: &LaggingReplica<'_>) -> Option<Findi
     let limit = context.limits.replication_lag_bytes;
     let max_age = context.limits.replication_lag_seconds;
     let LaggingReplica { member, lag, details, primary, .. } = *replica;
-    // A full sync ends with data that is as old as the sync was long.
+    // A replica that catches up after a sync is given time, because a full sync ends with data that is as old as the sync took.
     let is_excused =
         details.is_after_link_loss && has_grace(context, member, replica.measure_pace(), MAX_CATCH_UP_TIME);
     let is_old = details.min_seconds > max_age && !is_excused;

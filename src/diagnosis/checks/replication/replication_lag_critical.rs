@@ -2,8 +2,8 @@
 //! bytes, than a share of the backlog, or than a share of the output buffer that its primary allows it. Beyond that buffer
 //! the primary closes the link.
 //!
-//! A lag of less than a second of writes is no share of a buffer that is too small for the write rate: `config_risky` reports
-//! that buffer.
+//! A lag of less than one second of writes is not compared with the buffers. If it exceeds their share, they are too small for the
+//! write rate, which `config_risky` reports.
 //!
 //! The configured size of the backlog counts, not its content: a backlog that is not full has lost nothing, and since 7.0 a
 //! slow replica extends it only until the link breaks. As in `replication_lag`, only the lag of a link that is up and within
@@ -59,7 +59,7 @@ fn evaluate_replica(
     }
 }
 
-/// A buffer of the primary, and the lag from which it is in danger. Both are in bytes.
+/// The `size` of the primary's backlog or output buffer, and the `limit` above which a lag is critical for it. Both are in bytes.
 #[derive(Clone, Copy)]
 struct BufferShare {
     size: u64,

@@ -62,7 +62,8 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     CheckState::from_findings(findings)
 }
 
-/// The time of the last full sync of a shard, if none is running and the next one is overdue.
+/// Returns the time of a shard's last full sync if the loop has ended: no sync is running, and the next one is overdue. Otherwise
+/// `None`.
 fn find_end_of_loop(context: &Context<'_>, shard: &str, recent: &[&FullSyncs]) -> Option<MonotonicTime> {
     let times = recent.iter().map(|syncs| syncs.seen_at).collect_vec();
     if !has_series_ended(context, &times) {

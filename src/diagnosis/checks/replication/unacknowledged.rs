@@ -17,7 +17,8 @@ fn count_calls(primary: &Member, command: &str, field: CallField) -> u64 {
     counts.map_or(0, |counts| counts.count(field))
 }
 
-/// The cause as part of a sentence. `None` if the primary has served only `PSYNC`, so that the acknowledgements are lost on the way.
+/// Returns a clause about why a replica that acknowledges nothing uses `SYNC`. Returns `None` if its primary has served only `PSYNC`:
+/// the acknowledgements are then probably lost in the network.
 fn describe_fallback(primary: &Member) -> Option<&'static str> {
     let has_served_sync = count_calls(primary, "sync", CallField::Calls) > 0;
     if !has_served_sync && count_calls(primary, "psync", CallField::Calls) > 0 {
@@ -94,8 +95,9 @@ pub(super) fn evaluate_silent_stream(context: &Context<'_>, replica: &Member) ->
     Some(finding.with_fluctuation(Fluctuation::Age).into())
 }
 
-/// The finding for a replica whose primary refuses `REPLCONF`. The primary then knows no port of it, and closes the link at each
-/// acknowledgement. Tools that read the stream have no port either, so a replica must be missing among the others.
+/// Builds the finding for a replica whose primary refuses `REPLCONF`. The primary then lists the replica with port 0, and closes the
+/// link at each acknowledgement. Tools that read the replication stream have port 0, too. So the primary must also list fewer replicas
+/// with a port than report a working link to it.
 pub(super) fn find_refused_replconf(context: &Context<'_>, replica: &Member) -> Option<Finding> {
     let view = context.view;
     let primary = view.primary_of(replica)?;

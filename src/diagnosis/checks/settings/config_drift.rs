@@ -78,7 +78,8 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     }
 }
 
-/// Compares the settings, except those that are `explained` on a node.
+/// Compares the safety settings of all nodes. `explained` are the pairs of node and setting to skip, because they have an emergency
+/// value.
 fn compare_nodes(context: &Context<'_>, explained: &BTreeSet<(NodeId, &'static str)>) -> CheckState {
     let reported = nodes_with_settings(context).count();
     if reported < 2 {
@@ -118,19 +119,20 @@ fn compare_nodes(context: &Context<'_>, explained: &BTreeSet<(NodeId, &'static s
     CheckState::from_findings(findings)
 }
 
-/// Whether the first node has all compared settings in its reply to CONFIG GET. INFO stands in for missing ones.
+/// Whether the first node's reply to CONFIG GET has all safety settings. Missing ones are taken from INFO, where they may still differ.
 fn are_all_reported(context: &Context<'_>) -> bool {
     let settings = context.replying_nodes().next().and_then(|node| node.snapshot.settings.as_ref().ok());
     settings.is_some_and(|settings| SAFETY_SETTINGS.iter().all(|(name, _)| settings.get(name).is_some()))
 }
 
-/// Whether the size of nodes is chosen at a service. It replaces one node after the other when that changes.
+/// Whether a managed service sets `maxmemory` by the size of the nodes. It resizes one node after the other, so a difference is no
+/// drift.
 fn is_sized_by_service(context: &Context<'_>) -> bool {
     let facts = &context.view.facts;
     facts.service.name != SELF_HOSTED.name && facts.refuses("CONFIG SET")
 }
 
-/// The nodes that should have the same value as this one, by a common name.
+/// Returns the name of the group in which a node's setting is compared: the whole cluster, its shard, or its role.
 fn group_of(member: &Member, scope: SettingScope) -> &str {
     match scope {
         SettingScope::Cluster => "",

@@ -83,7 +83,8 @@ fn is_on(context: &Context<'_>, setting: &str) -> bool {
     !context.limits.ignored_risky_settings.iter().any(|ignored| ignored == setting)
 }
 
-/// Why the check cannot be clear. The size of the replication buffers is compared with the rate of writes.
+/// Returns why the result is unknown if there is no finding: CONFIG is disabled, or the write rates are missing with which the
+/// replication buffers are compared.
 fn find_unknown(context: &Context<'_>) -> Option<String> {
     if let Some(reason) = find_disabled_config(context) {
         return Some(reason);
@@ -166,7 +167,8 @@ fn build_finding(
     Some(with_changes(finding, &changes).in_situation(situation))
 }
 
-/// Whether the writes of the last minute to these nodes go on.
+/// Decides whether the write rate of the last minute on these primaries still goes on, by comparing it with the rate since the previous
+/// poll.
 fn classify_write_rate(context: &Context<'_>, labels: &BTreeSet<Arc<str>>) -> Fluctuation {
     let mut last_minute = 0.0;
     let mut latest = 0.0;

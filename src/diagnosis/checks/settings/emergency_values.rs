@@ -1,4 +1,4 @@
-//! Emergency values that have stayed after their outage.
+//! Finds settings that still have the temporary value from the repair of an outage, such as `cluster-require-full-coverage no`.
 //!
 //! A value is left over if the exporter has seen it begin in an outage. A value that is older than the polls may be left over if
 //! other nodes have another one, because a restart brings back the value of the configuration file. A change outside an outage is
@@ -11,7 +11,8 @@ use rce_trackers::settings::{EMERGENCY_VALUES, EmergencyValue, Outages};
 #[derive(Default)]
 pub(super) struct EmergencyValues {
     pub(super) findings: Vec<Finding>,
-    /// The nodes and settings that are no drift, because the value is needed or has a finding.
+    /// The pairs of node and setting that `config_drift` does not compare, because their emergency value is still needed or has its own
+    /// finding.
     pub(super) explained: BTreeSet<(NodeId, &'static str)>,
 }
 

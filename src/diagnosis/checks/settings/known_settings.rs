@@ -4,7 +4,7 @@ use crate::checks::framework::denied_settings::denies_settings;
 use crate::checks::prelude::*;
 use rce_cluster::commands::CommandId;
 
-/// Why a check of all settings cannot be clear; `None` if no node has disabled CONFIG.
+/// Returns the reason for an unknown result if CONFIG is disabled on a node, so that most of its settings cannot be checked.
 pub(super) fn find_disabled_config(context: &Context<'_>) -> Option<String> {
     let node = context.replying_nodes().find(|node| context.has_disabled_config(*node))?;
     Some(format!("CONFIG is disabled or renamed on {node}, so only the few settings in INFO are known"))

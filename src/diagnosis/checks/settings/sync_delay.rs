@@ -1,4 +1,5 @@
-//! Nodes that delay full syncs for many minutes, as a hold does that nobody has released.
+//! Nodes whose `repl-diskless-sync-delay` is many minutes. Repairs set such a value to hold back full syncs, and it may have been left
+//! on.
 //!
 //! Replicas count, because a failover makes them primaries.
 

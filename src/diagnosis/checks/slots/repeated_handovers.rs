@@ -25,7 +25,7 @@ pub(super) fn list_repeated_handovers(context: &Context<'_>) -> Vec<Finding> {
         }
     }
 
-    // In the middle of a handover, both of its nodes can own the slots.
+    // A shard keeps only one finding, because in the middle of a handover both of its nodes can own the slots.
     findings.sort_by(|one, other| one.subject.shard.cmp(&other.subject.shard));
     findings.dedup_by(|one, other| one.subject == other.subject);
     findings
@@ -45,7 +45,8 @@ pub(super) fn list_blocking_handovers(context: &Context<'_>) -> Vec<Finding> {
     findings
 }
 
-/// Why it is not known yet whether a series from the state file keeps writes paused.
+/// Returns the reason for an unknown result just after the exporter's start: the state file shows a series of handovers, and the polls
+/// are still too few to show whether it keeps writes paused.
 pub(super) fn find_unmeasured_pause(context: &Context<'_>) -> Option<&'static str> {
     if observed_seconds(context) >= PAUSE_DETECTION_SECONDS {
         return None;
@@ -100,7 +101,7 @@ fn build_series_finding(context: &Context<'_>, owner: &Member, series: &Handover
 
 fn find_timed_out_handovers(context: &Context<'_>, owner: &Member) -> Option<Finding> {
     let failed = find_failed_handovers(context, owner.id).filter(|failed| failed.count >= MIN_FAILED)?;
-    // The requests of a series that has stopped were reported with it.
+    // Failed requests that belong to an ended series are skipped, because they were reported with that series.
     let has_them =
         |series: &HandoverSeries<'_>| *series.shard == owner.shard && series.last_at >= failed.last_at;
     if list_handover_series(context).iter().any(has_them) {

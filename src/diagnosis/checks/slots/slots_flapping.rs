@@ -47,7 +47,7 @@ pub(in crate::checks) fn pages_for_stalls(context: &Context<'_>, node: &Member) 
     has_paged_for_stalls_within(context, node, WINDOW)
 }
 
-/// Whether this check has paged for a series of stalls that ended at this time, and no longer does.
+/// Whether this check has paged for a node's series of stalls whose last stall was `at` this time, and that page has ended.
 pub(in crate::checks) fn has_ended_page_for_stall(
     context: &Context<'_>,
     node: &Member,
@@ -93,7 +93,8 @@ pub(super) fn find_repeated_gaps(context: &Context<'_>, limit: usize, window: Du
     )
 }
 
-/// Whether the slots of a gap were uncovered for the hold of that check. A dead owner counts as covered until its peers flag it.
+/// Whether `slots_uncovered` has paged for a gap, because its slots were uncovered for the hold time of that check. That time can be
+/// shorter than the gap, because the slots of a dead owner count as covered until its peers flag it.
 fn has_paged(context: &Context<'_>, gap: &Gap) -> bool {
     context.pages_for(&slots_uncovered::CHECK)
         && gap.uncovered + POLL_JITTER >= context.find_hold(&slots_uncovered::CHECK)
@@ -195,7 +196,8 @@ fn add_reason(
     Some(finding)
 }
 
-/// The stall that stands for a series: the longest with a known cause, or else the last that the node's commands do not explain.
+/// Chooses the stall that a finding names for a node's stalls `since` this time: the longest with a known cause, or else the last one.
+/// A stall without a known cause counts only if some node reports the statistics of its commands.
 fn find_main_stall<'a>(context: &Context<'a>, node: &Member, since: MonotonicTime) -> Option<&'a Stall> {
     if let Some(stall) = find_stall_since(context, node.id, since) {
         return Some(stall);

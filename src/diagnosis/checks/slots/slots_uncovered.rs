@@ -47,7 +47,7 @@ pub static CHECK: Check = check! {
     ],
     steps.shares_steps_of: Some("slots_flapping"),
     required_replies: RequiredReplies::Majority,
-    // Nobody votes in a cluster that has dissolved, and its slots have no owner for certain.
+    // A dissolved cluster has no majority that could reply, but its slots certainly have no owner.
     inputs.reports_dissolved_cluster: true,
     inputs.in_paste: Some((Reads::AllSlots, Clearing::Always)),
     inputs.cluster_state: ClusterStateUse::ExplainsFailAndClearedByOk,
@@ -76,7 +76,7 @@ fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {
     has_common_steps && away.has_role(finding, role::OWNER)
 }
 
-/// Why more commands fail than those on the uncovered slots.
+/// The clause for a finding if the nodes refuse all commands, and not only those on the uncovered slots.
 const ALL_REFUSED: &str = "100 % of commands fail because of cluster-require-full-coverage";
 
 /// Is added to the magnitude of a finding, which is its share of the slots, if the shard has no live node. Such a shard then counts as
@@ -130,7 +130,7 @@ fn build_findings(context: &Context<'_>, reason: &'static str, mut slots: SlotSe
     for owner in context.view.owners() {
         let Some(owned) = owner.slots.intersection(&slots).non_empty() else { continue };
         let finding = match reason {
-            // The exporter has only lost its connection to a node that takes no new one.
+            // This owner is left to `connections_refused`: it still serves its clients, and only the exporter cannot connect again.
             "owner_unresponsive" | "owner_unreachable"
                 if context.pages_for(&connections_refused::CHECK)
                     && find_refusal(context, owner).is_some() =>
@@ -171,7 +171,7 @@ fn start_finding(
     let count = slots.len();
     let share = slots.share();
     let noun = if count == 1 { "slot" } else { "slots" };
-    // Another node has the label of an owner that is gone.
+    // If another node has taken the address of the owner, the subject also names the shard, because the label alone is ambiguous.
     let shard = owner.filter(|owner| !owner.owns_label).map(|owner| owner.shard.clone());
     let subject = Subject { shard, ..Subject::slots(slots.clone(), owner) };
     let failing = slots_failing_with(context, slots);
@@ -215,7 +215,7 @@ fn build_finding(context: &Context<'_>, reason: &'static str, slots: &SlotSet, o
     } else {
         "Commands on their keys fail".to_owned()
     };
-    // The node comes first, since the steps are about it.
+    // The headline begins with the owner, because the steps are about that node.
     let share = format_percent(slots.share());
     let is_dead = is_dead_shard(context.view, owner);
     let loss = if is_dead { "is down, and its shard has no live node" } else { state };
@@ -235,7 +235,7 @@ fn build_finding(context: &Context<'_>, reason: &'static str, slots: &SlotSet, o
     let finding = replicas.add_evidence(finding);
 
     let restarts = find_failed_starts(context, owner);
-    // Waiting does not help an owner that never finishes loading.
+    // If an owner keeps restarting while it loads, the steps are about the restarts, because waiting does not help.
     if is_loading && let Some(restarts) = &restarts {
         return restarts.explain(context, finding);
     }

@@ -89,7 +89,7 @@ fn build_finding(context: &Context<'_>, pair: (&Member, &Member), slots: &SlotSe
         loser.config_epoch
     );
 
-    // Servers without shard ids: the promoted replica, which has the higher epoch, counts as a shard of its own.
+    // The subject names the loser's shard, because without shard ids the promoted replica counts as a shard of its own.
     let subject =
         Subject { shard: Some(loser.shard.clone()), ..Subject::slots(slots.clone(), [winner, loser]) };
     let finding = Finding::new(subject, headline)

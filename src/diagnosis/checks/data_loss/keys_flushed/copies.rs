@@ -11,7 +11,7 @@ use rce_trackers::data_loss::Flush;
 /// Seconds by which times can be wrong, because servers count them in whole seconds.
 const ROUNDING: f64 = 2.0;
 
-/// Kinds of copies, the best one first.
+/// The places where flushed keys can still be, the best one first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Place {
     /// The memory of a replica whose link was down.
@@ -42,7 +42,7 @@ impl Place {
     }
 }
 
-/// The best kind of copy that a shard has.
+/// The best place where the flushed keys of a shard can still be, and the nodes that have them there.
 pub(super) struct Copies<'a> {
     pub(super) place: Place,
     /// One node that has the copy, or all silent replicas that may have it.
@@ -105,7 +105,7 @@ fn has_older_rdb_file(context: &Context<'_>, node: Node<'_>, flush: &Flush) -> b
         |keys| keys > 0 && node.text("aof_enabled") != Some("1"),
     );
     let has_save_points = node.setting("save").is_some_and(|points| !points.is_empty());
-    // Each flushed key is a change, until the next save.
+    // Each flushed key counts in `rdb_changes_since_last_save`, so a high count shows that the node has not saved since the flush.
     let is_unsaved = node.snapshot.count_changes().is_some_and(|changes| !is_most_lost(flush.keys, changes));
 
     (has_saved || has_loaded)

@@ -27,10 +27,12 @@ pub(super) fn seconds_since_save(context: &Context<'_>, node: &Member) -> Option
     Some(context.view.polled_at.seconds_since(file.until))
 }
 
-/// Seconds in which a replica has certainly received no write; `None` if nothing shows that.
+/// Returns a lower bound for the age of a replica's keys: the seconds for which it has certainly received no write. `None` if that is
+/// unknown.
 pub(super) fn measure_least_age(context: &Context<'_>, replica: &Member) -> Option<f64> {
     let Some(snapshot) = replica.snapshot_with_info() else {
-        // Peers ping a node only after half of the node timeout.
+        // Peers ping a node only after half of the node timeout, so the replica may have run that much longer than its last reply
+        // shows.
         return Some(seconds_since_last_reply(context, replica.id)? - context.node_timeout() / 2.0);
     };
 
@@ -53,7 +55,7 @@ fn find_file_time(context: &Context<'_>, node: &Member) -> Option<FileTime> {
 pub(super) fn describe_file(context: &Context<'_>, node: &Member, primary: &Member) -> String {
     let Some(file) = find_file_time(context, node) else { return "has a file of unknown age".to_owned() };
 
-    // A replica without a link saves old keys.
+    // A replica without a link saves old keys, so the file counts as no newer than the last write that the node received.
     let saved = context.view.polled_at.seconds_since(file.until);
     let age = saved.max(seconds_since_received(context, node).unwrap_or(0.0));
     format!("was last seen with a file of {}", describe_moment(context, age, file.may_be_older, primary))

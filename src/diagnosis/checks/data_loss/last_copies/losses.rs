@@ -9,12 +9,13 @@ use rce_trackers::data_loss::MIGRATING_COMMANDS;
 /// Whether earlier polls have shown that a node has writes which its successor never got, or that this successor has lost something.
 pub(super) fn has_seen_evidence(context: &Context<'_>, node: &Member) -> bool {
     let Seen { value, .. } = absence(context, node.id) else { return false };
-    // A successor that is down has not deleted the keys of the slots that have left it.
+    // Lost slots count only while the successor runs, because a successor that is down has not deleted their keys.
     let is_running = context.view.member(value.successor).is_some_and(Member::is_up);
     value.has_own_writes || value.has_missed_loss || (is_running && has_missed_loss_of_slots(context, node))
 }
 
-/// The node that serves the shard of a node that is away. The node tables keep the former primary of a failed replica.
+/// Returns the node that now serves the shard of a node that is away. Earlier polls are preferred to the node tables, because those go
+/// on listing the former primary of a failed replica.
 pub(super) fn find_serving_node<'a>(context: &Context<'a>, node: &Member) -> Option<&'a Member> {
     match absence(context, node.id) {
         Seen { value, .. } => context.view.member(value.successor),
@@ -22,7 +23,8 @@ pub(super) fn find_serving_node<'a>(context: &Context<'a>, node: &Member) -> Opt
     }
 }
 
-/// Judges a replica whose primary replies, if [`has_seen_evidence`] is false.
+/// Decides whether a replica may have the last copy of some keys, while its primary replies. Call it only if [`has_seen_evidence`] is
+/// false.
 pub(super) fn judge_replica(context: &Context<'_>, replica: &Member, primary: &Member) -> LastCopy {
     if primary.is_followed_by(replica) {
         return LastCopy::No;
@@ -40,8 +42,8 @@ pub(super) fn judge_replica(context: &Context<'_>, replica: &Member, primary: &M
     }
 }
 
-/// Whether another primary was seen to take slots by force from the successor of a node that is away. Their former owner has
-/// deleted the keys then.
+/// Whether the shard of a node has lost slots without a migration while the node was away. The shard's primary deletes the keys of such
+/// slots, so the absent node may have their last copy.
 pub(super) fn has_missed_loss_of_slots(context: &Context<'_>, node: &Member) -> bool {
     if let Seen { value, .. } = absence(context, node.id)
         && (value.has_missed_loss_of_slots
@@ -59,9 +61,10 @@ pub(super) fn has_missed_loss_of_slots(context: &Context<'_>, node: &Member) -> 
     context.history.moved_losses.iter().any(|loss| loss.old_owner == primary)
 }
 
-/// Whether a node may delete keys at its return, despite a hold.
+/// Whether a node may delete keys when it returns, even if its full sync is held back. That is so if its shard may have been flushed or
+/// may have lost slots meanwhile.
 pub(super) fn may_have_missed_deletion(context: &Context<'_>, node: &Member) -> bool {
-    // To take slots by force, a primary must raise its epoch.
+    // If the exporter never saw the node, a CLUSTER BUMPEPOCH on another primary is the sign: it is needed to take slots by force.
     let mut others = context.view.owners().filter(|owner| Some(owner.id) != node.primary);
     find_serving_node(context, node).is_some_and(Member::has_run_flush)
         || has_missed_loss_of_slots(context, node)
@@ -69,8 +72,8 @@ pub(super) fn may_have_missed_deletion(context: &Context<'_>, node: &Member) -> 
             && others.any(|owner| owner.count_calls(&["cluster|bumpepoch"]) > 0))
 }
 
-/// Whether slots may have left the shard of a former primary since it went down. Where the polls do not show that, any migration that
-/// its successor has counted may have been since.
+/// Whether slots may have left the shard of a former primary since it went down. If the exporter has not watched the whole absence, any
+/// migration command in the statistics of the successor counts, because its time is unknown.
 pub(super) fn may_have_missed_slot_move(context: &Context<'_>, node: &Member) -> bool {
     if node.is_up() || !node.is_primary() || node.owns_slots() {
         return false;
@@ -87,7 +90,7 @@ pub(super) fn may_have_missed_slot_move(context: &Context<'_>, node: &Member) ->
     }
 }
 
-/// Whether a replica that is cut off still lists slots for its primary that are gone, although that primary has migrated nothing.
+/// Whether the node table of a cut-off replica lists slots for its primary that this primary has since lost without any migration.
 fn lists_lost_slots(context: &Context<'_>, replica: &Member) -> bool {
     let Some(primary) = context.view.primary_of(replica).filter(|primary| primary.is_up()) else {
         return false;

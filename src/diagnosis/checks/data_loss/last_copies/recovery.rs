@@ -20,7 +20,7 @@ use rce_cluster::shard::{
 pub(in crate::checks) enum Recovery<'a> {
     Start,
     Promote(&'a Member),
-    /// Replicas that do not show their keys must return before the primary does.
+    /// Replicas that may have keys, but are down or loading, must be brought back before the primary starts.
     BringBack {
         /// The replicas to bring back. The replica that has replied last comes first.
         replicas: Vec<&'a Member>,
@@ -94,7 +94,8 @@ pub(in crate::checks) fn list_outdated_replicas<'a>(
     silent.into_iter().chain(running).collect()
 }
 
-/// Whether a replica that replies has keys, and can be promoted. A cache without files is better empty than with outdated values.
+/// Whether an outdated replica that replies should be promoted: it has keys, and has missed no promotion. For a cache whose primary
+/// writes no files the answer is no, because an empty cache is better than one with outdated values.
 fn can_serve_old_keys(context: &Context<'_>, replica: &Member, primary: &Member) -> bool {
     let has_keys = replica.count_shard_keys().is_some_and(|keys| keys > 0);
     if !has_keys || has_missed_promotion(replica, primary) {
@@ -112,7 +113,8 @@ fn may_come_back(context: &Context<'_>, replica: &Member) -> bool {
         && may_return_with_keys(context, replica)
 }
 
-/// The winner of a split brain that has failed since, unless a replica must replace it.
+/// Returns the primary that won a split brain against `loser`, if it is not running now. Returns `None` if it is stopped and the steps
+/// replace it by a replica instead of starting it.
 pub(in crate::checks) fn find_failed_winner<'a>(context: &Context<'a>, loser: &Member) -> Option<&'a Member> {
     let winner = find_winner(context.view, loser)?;
     if context.view.is_running(winner) {
@@ -158,8 +160,9 @@ fn may_replace(context: &Context<'_>, replica: &Member, primary: &Member) -> boo
     !has_lagged(context, primary) && replica.is_up() && Votes::for_replica(context.view, replica).has_quorum()
 }
 
-/// Whether a replica lacks writes that a poll has shown, and its link did not end together with the primary. A link that gets no
-/// packets counts as up until `repl-timeout`, so it can also end after the primary.
+/// Whether a replica had lost its link before its primary failed. The signs are that the replicas lagged in the primary's last poll,
+/// and that the link went down more than two poll intervals before or after that poll. A later time counts, too, because a link that
+/// gets no packets is reported as up until `repl-timeout`.
 fn was_seen_without_link(context: &Context<'_>, replica: &Member, primary: &Member) -> bool {
     let Seen { age: since_reply, .. } = last_keys(context, primary.id) else { return false };
     let Some(down) = replica.link().and_then(|link| link.down_seconds) else { return false };
@@ -167,7 +170,7 @@ fn was_seen_without_link(context: &Context<'_>, replica: &Member, primary: &Memb
     has_lagged(context, primary) && (down as f64 - since_reply).abs() > 2.0 * context.interval.as_secs_f64()
 }
 
-/// Whether no replica had the last writes of a primary that a poll has shown.
+/// Whether a primary had writes that none of its replicas had received, when it was last seen.
 fn has_lagged(context: &Context<'_>, primary: &Member) -> bool {
     matches!(replicated_writes(context, primary.id), Seen { value: false, .. })
 }
@@ -182,7 +185,8 @@ fn has_the_only_files(context: &Context<'_>, replica: &Member, primary: &Member)
         && find_persistence(context, replica).is_some_and(|files| files != Persistence::Nothing)
 }
 
-/// Which files a node writes. A node that was never seen is taken to be set up like the live nodes, above all those of its role.
+/// Returns which files a node writes. If the exporter never saw that, it assumes the most durable setup among the replying nodes of the
+/// same role, or among all replying nodes if none has that role.
 pub(super) fn find_persistence(context: &Context<'_>, node: &Member) -> Option<Persistence> {
     if let Some(snapshot) = node.snapshot_with_info()
         && let Some(own) = Persistence::from_snapshot(snapshot)

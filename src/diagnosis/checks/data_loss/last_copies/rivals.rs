@@ -60,13 +60,14 @@ fn may_have_old_file(context: &Context<'_>, primary: &Member) -> bool {
 
     match find_persistence(context, primary) {
         Some(Persistence::EveryWrite) => false,
-        // A backup job can run BGSAVE.
+        // A primary without save points can still have an RDB file, because a backup job can run BGSAVE.
         Some(Persistence::Nothing) => seconds_since_save(context, primary).is_some(),
         Some(Persistence::Snapshots) | None => !was_empty_at_failure(context, primary),
     }
 }
 
-/// Returns the replica that the steps put first, if it lacks writes or keys that its primary had.
+/// Returns `replica` if it lacks writes or keys that its primary had, which makes it a rival of the primary's file. Otherwise returns
+/// `None`.
 fn keep_if_outdated<'a>(context: &Context<'a>, replica: &'a Member, primary: &Member) -> Option<&'a Member> {
     let is_outdated = list_outdated_replicas(context, primary).iter().any(|it| it.id == replica.id);
     (is_outdated || has_lacked_keys(context, replica.id)).then_some(replica)

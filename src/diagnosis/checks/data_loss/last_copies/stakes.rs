@@ -5,7 +5,8 @@ use crate::checks::framework::remembered::{absence, last_keys, measure_own_write
 use crate::checks::prelude::*;
 use rce_cluster::model::formats::format_keys;
 
-/// What a restore of the keys of a node gains and brings back, as the rest of a sentence after its name; empty if that is unknown.
+/// Describes what is at stake in restoring the keys of a node: its keys, the writes that only it has, and the deletes that it has
+/// missed. The text continues a sentence after the node's name ("had 500 keys and …"). It is empty if the number of keys is unknown.
 pub(super) fn describe_stakes(context: &Context<'_>, node: &Member) -> String {
     let Some(keys) = count_keys(context, node) else { return String::new() };
     let receiver = find_receiver(context, node);

@@ -15,7 +15,8 @@ const FACTOR: f64 = 4.0;
 const FAST: f64 = 100e6;
 /// Bytes of memory that a child process writes per second on a very slow host.
 const SLOW: f64 = 2e6;
-/// Seconds that the previous save may have taken on any dataset, and still be usual.
+/// Limit for the usual duration that is taken from the previous save, in seconds, because that save may have hung. The limit is higher
+/// for a dataset that needs longer at the speed `SLOW`.
 const MAX_USUAL_SECONDS: f64 = 3600.0;
 /// Seconds without a progress report after which the child process counts as hanging. A child reports every few seconds while it writes
 /// keys.
@@ -38,7 +39,8 @@ impl LongSave {
         let seconds = node.unsigned(current)? as f64;
         let previous = node.unsigned(last).map(|seconds| seconds as f64);
 
-        // The dataset may have been much smaller at the previous save, and that save may have hung, too.
+        // The previous duration is bounded by the size of the dataset, which may have been much smaller then. That save may also have
+        // hung.
         let used = node.amount("used_memory") as f64;
         let usual = previous.unwrap_or(0.0).min(MAX_USUAL_SECONDS.max(used / SLOW)).max(used / FAST);
         let limit = context.limits.save_duration_seconds.max(usual * FACTOR);
@@ -76,7 +78,8 @@ impl LongSave {
     }
 }
 
-/// The share of the keys that a child has written, unless it has reported nothing for long, or for most of its life.
+/// Returns the share of the keys that a child process has written. Returns `None` if it seems to hang: it has reported no progress for
+/// `MAX_SILENCE`, or for half of the `seconds` that it has run.
 fn read_progress(node: Node<'_>, seconds: f64) -> Option<f64> {
     let silence = node.unsigned("current_cow_size_age")? as f64;
     let written = node.unsigned("current_save_keys_processed").filter(|keys| *keys > 0)?;

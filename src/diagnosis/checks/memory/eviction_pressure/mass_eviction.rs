@@ -1,4 +1,4 @@
-//! The steps after a mass eviction. They follow its cause, because the memory may have room again.
+//! Selects the steps after a mass eviction. They depend on what caused it, because the memory may no longer be full.
 
 use crate::checks::framework::setting_change::{SettingChange, change_on_all, with_changes};
 use crate::checks::memory::large_buffers::{MemoryLimit, find_large_buffers, with_steps_for_buffer};
@@ -46,7 +46,8 @@ pub(super) fn with_steps_for_cause(
     }
 }
 
-/// Whether a node's limit is lower than `maxmemory`, and the hosts of its shard have room for the difference.
+/// Whether the limit of a node can be raised to `maxmemory`: its present limit is lower, and the hosts of its shard have room for the
+/// difference.
 fn has_room_for(context: &Context<'_>, node: Node<'_>, maxmemory: u64) -> bool {
     let growth = maxmemory.saturating_sub(node.maxmemory().unwrap_or(u64::MAX));
     let nodes = context.nodes_of_shard(node.member);

@@ -1,9 +1,9 @@
-//! The cause of fragmentation, with what selects its steps.
+//! The cause of a node's fragmentation, with the situation, role and setting changes that select the steps against it.
 
 use crate::checks::framework::setting_change::{SettingChange, with_changes};
 use crate::checks::prelude::*;
 
-/// The names that the node has in the steps for some causes only.
+/// Roles that switch optional steps on. A cause gives the node at most one of them, and the others stay empty.
 const ROLES: [&str; 7] =
     [role::OFF, role::UNREAD, role::RUNNING, role::UNMOVED, role::OUTSIDE, role::UNCOUNTED, role::UNLOCATED];
 
@@ -11,9 +11,9 @@ pub(super) struct FragmentationCause<'a> {
     situation: &'static str,
     /// A clause for the details of the finding.
     pub(super) text: String,
-    /// The place of the memory and what frees it, in a few words.
+    /// The evidence `remedy`: where the wasted memory is and what frees it, in a few words.
     remedy: &'static str,
-    /// One of [`ROLES`].
+    /// The role of the node in the steps, which is one of [`ROLES`].
     role: Option<&'static str>,
     pub(super) changes: Vec<SettingChange<'a>>,
 }

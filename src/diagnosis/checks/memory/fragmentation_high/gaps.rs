@@ -96,7 +96,7 @@ fn describe_unfit_allocator(node: Node<'_>) -> Option<&'static str> {
     }
 }
 
-/// A setting below whose value active defragmentation does not run.
+/// A threshold setting of active defragmentation, which does not run while the node's gaps are below it.
 struct DefragmentationThreshold {
     setting: &'static str,
     /// The gaps of the node, in the unit of the setting.
@@ -105,8 +105,8 @@ struct DefragmentationThreshold {
     format: fn(u64) -> String,
 }
 
-/// Names the thresholds that the gaps do not reach. The steps lower them to their defaults, or to about a tenth of the gaps if that
-/// is less, because defragmentation stops at these thresholds, too.
+/// Returns the cause for a node whose gaps are below the thresholds of active defragmentation; `None` if they reach both. The steps
+/// lower each threshold to its default, or to about a tenth of the gaps if that is less, because defragmentation also stops at it.
 fn explain_thresholds<'a>(node: Node<'a>, gaps: &str) -> Option<FragmentationCause<'a>> {
     let bytes = node.amount("allocator_frag_bytes");
     let percent = bytes.saturating_mul(100) / node.amount("allocator_allocated").max(1);
@@ -200,8 +200,8 @@ fn moves_nothing(hits: u64, misses: u64) -> bool {
     hits.saturating_mul(MISSES_PER_HIT) <= misses
 }
 
-/// Whether the counters since the start of the server show several passes that moved nothing. They count only until the exporter
-/// has its own measurement.
+/// Whether the counters since the start of the server show that several passes of active defragmentation moved almost nothing. These
+/// counters are used only until the exporter has measured the effect itself.
 fn has_never_had_effect(node: Node<'_>, history: Defragmentation) -> bool {
     !history.is_measured
         && node.amount("active_defrag_key_misses") / 2 > node.member.keys().unwrap_or(0)

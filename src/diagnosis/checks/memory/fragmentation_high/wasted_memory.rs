@@ -8,7 +8,7 @@ use rce_cluster::model::replying_node::modules::BUILT_IN_MODULES;
 
 const BACKGROUND_THREAD: &str = "jemalloc-bg-thread";
 
-/// Share of the wasted memory that a place must have to be its cause.
+/// The largest part of the wasted memory is named as the cause only if it has at least this share. Otherwise the cause is unknown.
 const MIN_SHARE: f64 = 0.2;
 
 /// The wasted memory by place, in bytes.
@@ -20,7 +20,7 @@ pub(super) struct WastedMemory {
     pub(super) kept_by_allocator: u64,
     /// Resident memory that the allocator does not know.
     pub(super) outside_allocator: u64,
-    /// What the allocator has given to others than the server: libraries, if it is the allocator of the system.
+    /// Memory that the allocator has handed out, but `used_memory` does not count. With the system's allocator, libraries allocate it.
     pub(super) not_counted: u64,
 }
 
@@ -110,7 +110,8 @@ impl WastedMemory {
     }
 }
 
-/// What can hold memory outside the allocator, without what the node does not use.
+/// Returns a phrase about what may hold a node's memory outside the allocator: `in scripts, TLS or transparent huge pages`. Features
+/// that the node does not use are left out.
 fn list_outside_users(context: &Context<'_>, node: Node<'_>) -> String {
     let has_modules =
         node.read_modules().is_none_or(|all| all.keys().any(|name| !BUILT_IN_MODULES.contains(name)));
@@ -127,8 +128,8 @@ fn list_outside_users(context: &Context<'_>, node: Node<'_>) -> String {
     }
 }
 
-/// How the keys were removed, if the server has counted enough of them to explain the fall from this peak. The counters have no
-/// times, so they prove nothing.
+/// Returns a clause such as `, probably because keys expired`, if expired or evicted keys can explain the fall of the memory from
+/// `peak`. It is only "probably", because the counters do not show when the keys were removed.
 fn describe_removal(node: Node<'_>, peak: u64) -> String {
     let used = node.amount("used_memory").max(1) as f64;
     let missing = node.member.keys().unwrap_or(0) as f64 * (peak as f64 / used - 1.0);

@@ -86,7 +86,7 @@ fn evaluate_migration(context: &Context<'_>, entries: &[LogEntry<'_>]) -> Option
         return Some(StalledSlots::new(ends, "silent", entry.slots.clone(), description));
     }
 
-    // A node that replies without its entry was restarted since.
+    // If the other node replies without an entry for this migration, it has lost its log in a restart.
     let other = first.node_of(first.side.other()).and_then(|id| context.view.member(id)?.snapshot.as_ref());
     let has_lost_log = other.is_some_and(|snapshot| snapshot.migration_log.is_ok());
     let is_explained = known_status.is_some() || entries.iter().any(|(_, entry)| entry.knows_outcome);
@@ -105,7 +105,8 @@ fn have_slots_left_source(view: &ClusterView, ends: MigrationEnds, slots: &SlotS
         return !owners.any(|owner| owner.shard == source.shard);
     }
 
-    // Without an earlier poll, nothing shows which shard a dead source was in before its failover.
+    // Without an earlier poll, nothing shows which shard a dead source was in. So the slots count as moved if the target's shard has
+    // any.
     let Some(target) = ends.target.and_then(|id| view.member(id)) else { return false };
     owners.any(|owner| owner.shard == target.shard)
 }
@@ -141,7 +142,8 @@ fn evaluate_failure(context: &Context<'_>, ends: MigrationEnds, log: LogEntry<'_
     Some(StalledSlots { ends, reason: "failed", slots, description, has_ended: !is_retrying })
 }
 
-/// Describes a migration that has made no progress for too long, by the server's clock, which its log uses.
+/// Describes an atomic migration that has made no progress for `migration_silent_seconds`; `None` for any other. Times in the migration
+/// log are compared with the server's clock, and not with the exporter's.
 fn describe_silence(context: &Context<'_>, (member, entry): LogEntry<'_>) -> Option<String> {
     if !entry.is_open() || entry.server_state == WAITS_FOR_SAVE {
         return None;
@@ -168,7 +170,7 @@ fn seconds_without_data(context: &Context<'_>, entry: &MigrationLogEntry) -> Opt
     shows_progress(context, open).then_some(context.view.polled_at.seconds_since(open.progressed_at?))
 }
 
-/// Whether the target of an atomic migration counts the bytes that it receives, or receives none because it is down.
+/// Whether the exporter can tell if an atomic migration makes progress: its target counts the received bytes, or is down.
 fn shows_progress(context: &Context<'_>, open: &OpenMigration) -> bool {
     let is_down = open.target.and_then(|id| context.view.member(id)).is_some_and(|target| !target.is_up());
     open.mechanism == MigrationMechanism::Atomic && (open.received_bytes.is_some() || is_down)

@@ -47,7 +47,7 @@ pub(super) fn add_failed_calls(context: &Context<'_>, ends: MigrationEnds, findi
     let mut failed = Vec::new();
     for node in [ends.source, ends.target].into_iter().flatten().filter_map(|id| context.replying_node(id)) {
         let stats = node.snapshot.command_counts.as_ref().and_then(|all| all.find("migrate"));
-        // The errors are in every poll, and only MIGRATE replies with IOERR.
+        // IOERR replies count as failed calls, too, because only MIGRATE sends them and the error counts are read in every poll.
         let timeouts = node.snapshot.error_counts.get("IOERR").unwrap_or(0);
         let calls = stats.map_or(0, |stats| stats.count(CallField::Failed)).max(timeouts);
         if calls > 0 {

@@ -42,7 +42,7 @@ fn build_finding(
         SlotDirection::Importing => ("left_on_owner", peer, member.id),
     };
 
-    // Valkey reports its mode since 8.0. From then on, replicas execute the SETSLOT of their primary.
+    // Only Valkey 8.0 and later report `server_mode`. Their replicas execute the SETSLOT of their primary, so the slot is closed there.
     let follows_primary = member.info().is_some_and(|info| info.text("server_mode").is_some());
     let primary = if member.is_primary() { None } else { context.view.primary_of(member) };
     let (reason, promoted, closed_on) = match primary {

@@ -49,7 +49,7 @@ fn find_in_view(view: &ClusterView) -> BTreeSet<InconsistentSlot> {
     found
 }
 
-/// The slots that primaries show as open, without those that nothing moves.
+/// Lists the slots that primaries show as open, each with its primary. The slots that the module `left_over` reports are left out.
 fn open_slots(view: &ClusterView) -> impl Iterator<Item = (&Member, &OpenSlot)> {
     let replies = view.primaries().filter_map(|member| Some((member, member.cluster_nodes()?)));
     let open = replies.flat_map(|(member, reply)| std::iter::repeat(member).zip(&reply.open_slots));
@@ -147,7 +147,8 @@ pub(super) fn is_open_only_on(view: &ClusterView, node: &Member, slots: &SlotSet
     open_slots(view).all(|(other, open)| other.id == node.id || !slots.contains(open.slot))
 }
 
-/// Rewrites a finding about slots in which a node has only the keys of its file.
+/// Turns a finding about open slots into one about orphaned keys. It is for a node that marks the slots as importing only because it
+/// has loaded keys of them from its file.
 pub(super) fn describe_orphans(
     view: &ClusterView,
     node: &Member,

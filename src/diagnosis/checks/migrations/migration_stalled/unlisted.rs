@@ -1,8 +1,8 @@
 //! Atomic migrations whose log the exporter may not read: whether their targets receive data.
 //!
-//! Redis retries a failed migration until it is cancelled, so it looks like one without data. A source sends slots to one
-//! target at a time, and only while it writes no RDB file: others wait, and receive nothing either. Migrations that follow each
-//! other look like one that fails and starts again and again.
+//! Redis retries a failed migration until it is cancelled, so a failed one looks like one that receives no data. So does a migration
+//! that only waits: a source sends slots to one target at a time, and only while it writes no RDB file. Several migrations in a row
+//! cannot be told from one that fails and restarts again and again.
 
 use super::{MigrationEnds, StalledSlots};
 use crate::checks::framework::remembered::may_be_older;

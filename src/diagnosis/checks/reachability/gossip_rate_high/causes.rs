@@ -44,7 +44,7 @@ pub(super) fn find_cause(context: &Context<'_>, node: Node<'_>, rate: f64, bound
     GossipCause { words, situation }
 }
 
-/// The additional messages per second that each kind explains.
+/// Estimates, for each kind of bus message, how many messages per second a node sends beyond the normal gossip.
 fn count_by_kind(context: &Context<'_>, node: Node<'_>, bound: f64) -> [(MessageKind, f64); 11] {
     use BusCounter::*;
     let rates = context.history.counter_rates.get(node.index).copied().unwrap_or_default();

@@ -20,7 +20,7 @@ const MESSAGE_BYTES: f64 = 2400.0;
 /// Replaces [`MESSAGE_BYTES`] from Valkey 8.0 on, which has a short header for Pub/Sub.
 const LIGHT_MESSAGE_BYTES: f64 = 180.0;
 
-/// Share of the limit for one node from which all nodes together get a note.
+/// The note appears if all nodes together send more than this share of `publish_bytes_per_second`, which is the limit for one node.
 const NOTE_SHARE: f64 = 0.01;
 
 /// What one or several nodes send for `PUBLISH`, per second.
@@ -73,7 +73,7 @@ impl PublishLoad {
     }
 }
 
-/// What helps against the load of these nodes, without a full stop.
+/// Returns the sentence that recommends sharded channels instead of `PUBLISH`, without its full stop.
 pub(super) fn describe_cure(node: Node<'_>) -> String {
     let is_old = node.member.has_feature(Feature::ShardedChannels) == Some(false);
     let condition = if is_old { ", but need Redis 7.0 or later" } else { "" };

@@ -13,13 +13,13 @@ const MIN_RATE_FOR_TIMEOUT: f64 = 15.0;
 /// hundred nodes.
 const MIN_RATE_FOR_SIZE: f64 = 50.0;
 
-/// Whether the node timeout at least doubles the messages.
+/// Whether the node timeout is so low that nodes send at least twice as many bus messages as with the default.
 fn has_low_timeout(context: &Context<'_>) -> bool {
     let view = context.view;
     view.max_bus_message_rate(context.node_timeout()) >= 2.0 * view.max_bus_message_rate(DEFAULT_NODE_TIMEOUT)
 }
 
-/// Why a stable cluster sends many messages.
+/// Explains, in a clause, why a stable cluster sends many bus messages: it has a low node timeout, or many nodes.
 pub(super) fn describe_regular_pings(context: &Context<'_>) -> String {
     let timeout = context.node_timeout();
     let cause = if has_low_timeout(context) {

@@ -72,7 +72,7 @@ pub(super) static RULES: [Rule; 5] = [
 
 /// Share of the host's memory in use above which a missing `maxmemory` is risky.
 const RISKY_HOST_SHARE: f64 = 0.5;
-/// Resident memory of a node, in bytes, above which some limit must be known.
+/// Resident memory in bytes above which a node is risky if neither `maxmemory` nor `host_memory_bytes` is set.
 const MAX_UNLIMITED_MEMORY: u64 = 1_000_000_000;
 /// Values of `cluster-node-timeout` that are not risky, in milliseconds.
 const SAFE_NODE_TIMEOUTS: std::ops::RangeInclusive<u64> = 2_000..=60_000;
@@ -128,7 +128,7 @@ fn find_largest_limit(context: &Context<'_>, node: Node<'_>) -> Option<u64> {
 fn find_backlog_risk<'a>(context: &Context<'a>, node: Node<'a>) -> Option<Risk<'a>> {
     let size = node.snapshot.unsigned_setting(BACKLOG_SIZE)?;
     let written = bytes_written(context, node).filter(|written| size < *written)?;
-    // A full sync sends no more than the data.
+    // A backlog that is larger than the dataset gains nothing, because a full sync would send less.
     if written > node.counted_memory()? {
         return None;
     }

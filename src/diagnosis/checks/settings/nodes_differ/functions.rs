@@ -7,7 +7,8 @@ use crate::checks::settings::config_drift::describe_values;
 use rce_cluster::model::formats::join_first;
 
 pub(super) fn compare(context: &Context<'_>, nodes: &[Node<'_>]) -> Option<Finding> {
-    // A provider copies the functions to a new shard before that gets slots.
+    // On a managed service, primaries without slots are skipped, because the provider copies the functions to a new shard before it
+    // gets slots.
     let is_managed = context.view.facts.is_managed();
     let mut counts: BTreeMap<(u64, u64), Vec<Node<'_>>> = BTreeMap::new();
     for node in

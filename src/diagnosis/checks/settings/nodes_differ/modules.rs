@@ -1,7 +1,7 @@
 //! Compares the modules of nodes, by name and version.
 //!
-//! Servers come with modules of their own, so a rolling upgrade adds and renews some. That is no difference while all nodes of each
-//! server version agree. A module that an upgrade has dropped is one, unless it is a part of the old server.
+//! Servers come with built-in modules, so a rolling upgrade adds and updates some. That is not reported while all nodes of each server
+//! version agree. A module that is missing after the upgrade is reported, unless it was built into the old server.
 
 use super::{list_members, start_finding};
 use crate::checks::prelude::*;

@@ -21,7 +21,7 @@ const CLIENT_SETTINGS: [(&str, bool); 9] = [
     ("timeout", false),
 ];
 
-/// Nodes that should have the same value, by their values.
+/// A group of nodes that should agree on a setting, as a map from each value to the nodes that have it.
 type Group<'a> = BTreeMap<&'a str, Vec<Node<'a>>>;
 
 pub(super) fn compare(context: &Context<'_>, nodes: &[Node<'_>]) -> Option<Finding> {
@@ -86,8 +86,8 @@ fn choose_value(setting: &str, group: &Group<'_>) -> Option<String> {
     best.into_iter().exactly_one().ok().map(|(value, _)| (*value).to_owned())
 }
 
-/// The flags of all notifications that any node sends. Libraries turn them on at the one node to which they are connected, so the
-/// value of most nodes would take them away.
+/// Returns the union of the `notify-keyspace-events` flags of all nodes. Client libraries turn flags on only at the node to which they
+/// are connected, so choosing the most common value would turn them off again.
 fn join_notifications(group: &Group<'_>) -> String {
     let mut joined = String::new();
     for flag in

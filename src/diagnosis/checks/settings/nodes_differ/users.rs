@@ -9,7 +9,7 @@ use rce_cluster::model::control_characters::replace_control_characters;
 /// Number of users in the evidence and in the steps.
 const MAX_USERS: usize = 10;
 
-/// Characters of a name that texts show.
+/// Number of characters at which a user name is cut off in the summary and the evidence.
 const LONGEST_NAME: usize = 64;
 
 /// The finding about the users of `sources` that not all `nodes` have.

@@ -1,5 +1,5 @@
-//! All slots, because every node has lost its `nodes.conf` or was reset: the nodes reply, but none knows another or owns slots.
-//! Servers that still have keys take their slots again when they start, so these are empty.
+//! The finding for a cluster in which every node has lost its `nodes.conf` or was reset: the nodes reply, but none knows another or
+//! owns slots. These nodes are empty, because a server that starts with keys claims their slots again.
 
 use super::start_finding;
 use crate::checks::prelude::*;

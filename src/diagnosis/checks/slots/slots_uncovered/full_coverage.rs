@@ -5,8 +5,8 @@ use crate::checks::prelude::*;
 
 const SETTING: &str = "cluster-require-full-coverage";
 
-/// Adds the roles `REFUSING`, and `RELAXED` for the nodes on which the setting is off already because of an outage. `is_refusing`:
-/// whether nodes that work refuse their slots because of the setting.
+/// Gives the role `REFUSING` to the nodes that refuse commands because of `cluster-require-full-coverage`, and `RELAXED` to those on
+/// which it was turned off in an outage. `is_refusing` is whether healthy nodes refuse the commands on their own slots.
 pub(super) fn add_roles(
     context: &Context<'_>,
     finding: Finding,
@@ -35,7 +35,7 @@ pub(super) fn add_roles(
         } else if is_refusing {
             refusing.push(node);
         } else if is_flagged && owner.is_some_and(|owner| serves_despite_failure(node, owner)) {
-            // Settings are read less often than the state, which shows the change at once.
+            // The node's `cluster_state` shows that the setting is off, although the settings, which are read less often, do not yet.
             relaxed.push(node);
         }
     }
@@ -57,7 +57,8 @@ fn serves_despite_failure(node: &Member, owner: &Member) -> bool {
         && node.cluster_info().is_some_and(|info| info.state_ok)
 }
 
-/// For a list that turns the setting off on the nodes with the role `REFUSING`: gives these nodes the role `RELAXED`, too.
+/// Gives the `REFUSING` nodes the role `RELAXED`, too. Call it if the steps turn the setting off on them, so that a later step turns it
+/// on again.
 pub(super) fn turn_off(context: &Context<'_>, finding: Finding) -> Finding {
     let ids = finding.nodes_with_role(role::REFUSING).iter().chain(finding.nodes_with_role(role::RELAXED));
     let indices = ids.filter_map(|id| context.view.index_of(*id)).sorted().dedup().collect_vec();

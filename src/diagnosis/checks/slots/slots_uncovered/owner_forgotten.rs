@@ -7,7 +7,8 @@
 use super::start_finding;
 use crate::checks::prelude::*;
 
-/// Whether a node does not know the owner. Slots that it has just got are unassigned for a moment, too.
+/// Whether the owner is missing from any node table. Unassigned slots alone do not show that, because slots that an owner has just got
+/// look the same for a moment.
 pub(super) fn is_forgotten(context: &Context<'_>, owner: &Member) -> bool {
     context.view.node_tables.iter().any(|reported| reported.table.row(owner.id).is_none())
 }

@@ -6,8 +6,8 @@
 //! node. If none has them, none may be promoted until the old volume is given up: once a replica owns the slots, the old
 //! primary comes back as its replica and deletes its own keys.
 //!
-//! If only `nodes.conf` was lost, the server comes back with a new id and all keys, and its replicas have copies of them. The
-//! same looks like this if the address belongs to a server with other keys now, so somebody has to look at them.
+//! If only `nodes.conf` was lost, the server comes back with a new id and all keys, and its replicas have copies of them. But it looks
+//! the same if a server with other keys has got the address, so a person must inspect the keys.
 
 use super::start_finding;
 use crate::checks::data_loss::{persistence_at_failure, was_empty_at_failure};

@@ -41,7 +41,8 @@ pub(super) fn add_remedy(
     }
 
     if !context.view.is_pasted && context.view.find_presence(owner) == Presence::Silent {
-        // A promotion ends the outage as quickly as a changed setting would.
+        // If a replica can be promoted, the steps leave `cluster-require-full-coverage` alone, because the promotion ends the outage as
+        // quickly.
         let finding = if best.is_some() { finding.with_nodes(role::REFUSING, []) } else { finding };
         return full_coverage::turn_off(context, finding)
             .in_situation(situation::OWNER_DOES_NOT_REPLY)
@@ -78,8 +79,8 @@ pub(super) fn add_remedy(
     full_coverage::turn_off(context, finding).guarding_last_copy()
 }
 
-/// The former replica that has taken over the other slots of a failed owner. It leaves slots behind that the owner got just before
-/// its failure.
+/// Finds the former replica that has taken over only some slots of a failed owner. That happens if the owner got the other slots just
+/// before it failed.
 pub(super) fn find_heir<'a>(view: &'a ClusterView, owner: &Member) -> Option<&'a Member> {
     if owner.is_up() || view.followers(owner.id).next().is_some() {
         return None;

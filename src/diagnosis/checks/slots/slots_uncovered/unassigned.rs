@@ -125,9 +125,9 @@ fn add_claimants(context: &Context<'_>, slots: &SlotSet, finding: Finding) -> Fi
         .with_list("owners_that_reply", owners.iter().filter(|owner| owner.is_up()))
 }
 
-/// The best live replica that no owner of slots leads to: it follows a node that is a replica, too, so that nobody
-/// in its shard owns the slots. After a failover two nodes can follow each other. If no primary that replies is known to have
-/// owned the slots, a stopped primary without slots may have, so its replica counts, too.
+/// Finds the best live replica that has keys, but no primary that owns slots. It follows another replica: after a failover, two nodes
+/// can follow each other. If `is_owner_unknown`, the replica of a stopped primary without slots counts, too, because that primary may
+/// have owned the unassigned slots.
 fn find_replica_of_nobody<'a>(context: &Context<'a>, is_owner_unknown: bool) -> Option<&'a Member> {
     let view = context.view;
     let live = view.members.iter().filter(|member| !member.is_primary() && member.is_up());
