@@ -47,7 +47,8 @@ impl CaptureError {
         Self { path: path.to_owned(), reason: reason.to_string() }
     }
 
-    /// The error for a file of a capture that was lost or changed on its way. Without this error, its node would seem to be down.
+    /// The error for a file of a capture that was lost or damaged when the capture was copied. If the file were skipped instead, its node
+    /// would seem to be down.
     fn incomplete(path: &Path, reason: &str) -> Self {
         Self::new(path, format!("incomplete capture: {reason}"))
     }
@@ -158,7 +159,8 @@ fn read_command(dir: &Path, command: CommandId, meta: &Meta) -> Result<Option<Co
         return Ok(Some(CommandReply { command, sent_at, duration, reply: Arc::new(reply) }));
     }
 
-    // Other recorders also list commands whose replies they do not keep.
+    // A command that `_meta.json` lists must have a file. Captures of other tools, which have no `asked_at_ms`, need only the files of the
+    // required commands, because these tools also list commands whose replies they do not keep.
     let is_required = command.definition().need == Need::Required && meta.client_error.is_none();
     let stem = command.definition().file_stem();
     if meta.commands.contains_key(&stem) && (is_required || meta.asked_at_ms.is_some()) {

@@ -97,8 +97,8 @@ fn read_values(
 pub struct Config {
     /// When nodes are queried, and how long that may take.
     pub poll: Poll,
-    /// The clusters that this exporter watches, in the order of the file; names are unique. None, if other exporters
-    /// watch all that are configured.
+    /// The clusters that this exporter watches, in the order of the file. Their names are unique. The list is empty if sharding assigns all
+    /// configured clusters to other exporters.
     pub clusters: Vec<Arc<Cluster>>,
     /// This exporter's share of the configured clusters.
     pub shard: ExporterShard,
@@ -120,11 +120,11 @@ pub struct Poll {
     pub interval: Duration,
     /// How long one node may take, from connecting to its last reply. Less than `interval`.
     pub timeout: Duration,
-    /// How often the commands are sent that cost more or whose replies change seldom. At least `interval`.
+    /// Time between two slow polls, which also send the commands that are expensive or whose replies rarely change. At least `interval`.
     pub slow_interval: Duration,
     /// How often all keys of a primary are counted, slot by slot. At least `interval`.
     pub sweep_interval: Duration,
-    /// Nodes of one cluster that are queried at the same time.
+    /// Maximum number of connected nodes of one cluster that are queried at the same time.
     pub concurrency: usize,
 }
 
@@ -198,8 +198,8 @@ pub struct Tls {
     /// Accept any certificate.
     #[serde(deserialize_with = "units::switch")]
     pub insecure_skip_verify: bool,
-    /// `tls` was given without a value, which meant off in 0.2.0 and on in 0.3.0. Without credentials, the exporter then uses
-    /// plain text with servers that speak no TLS.
+    /// Whether `tls` was given without a value, which meant off in 0.2.0 and on in 0.3.0. The exporter then tries TLS first. It falls back
+    /// to plain text if the servers speak no TLS and no credentials are configured.
     #[doc(hidden)]
     #[serde(skip)]
     pub is_ambiguous: bool,

@@ -1,7 +1,7 @@
-//! Resolves host names, and finds the names of addresses, with `/etc/hosts` and the DNS servers in `/etc/resolv.conf`. Other sources in `nsswitch.conf` are not
-//! used.
+//! Resolves host names, and finds the names of addresses, with `/etc/hosts` and the DNS servers in `/etc/resolv.conf`. Other sources in
+//! `nsswitch.conf` are not used.
 //!
-//! The system's resolver would block one thread per name, and names without a reply would take the threads that parsing and
+//! The system's resolver is not used, because it blocks one thread per lookup: lookups that hang would take the threads that parsing and
 //! encoding need. Both files are read again for every name, and nothing is cached, so changes take effect at once.
 
 #![allow(clippy::disallowed_methods, reason = "part of the shell: reads files and queries DNS servers")]
@@ -56,7 +56,7 @@ struct DnsConfig {
     /// A resolver per DNS server, in the configured order. One resolver for all would query two servers at once and use the
     /// first reply.
     servers: Vec<TokioResolver>,
-    /// How often each server is queried.
+    /// Maximum number of attempts with each DNS server in one lookup.
     attempts: usize,
 }
 
@@ -174,7 +174,7 @@ impl Resolver {
         }
 
         let mut hosts = Hosts::default();
-        // A comment in a legacy code page must not make all names fail.
+        // The files are decoded leniently, so that a comment that is not UTF-8 does not make all lookups fail.
         let [resolv_conf, hosts_file] =
             files.clone().map(|bytes| String::from_utf8_lossy(&convert_to_utf8(bytes)).replace('\r', "\n"));
         hosts.read_hosts_conf(hosts_file.as_bytes())?;

@@ -72,10 +72,10 @@ pub struct ClusterCounters {
     pub panics: Counter,
     /// New connections to nodes.
     pub connects: Counter,
-    /// States that were saved.
+    /// Successful saves of the cluster's state file.
     #[doc(hidden)]
     pub saves: Counter,
-    /// States that could not be saved.
+    /// Failed saves of the cluster's state file.
     #[doc(hidden)]
     pub failed_saves: Counter,
     errors: [Counter; QueryError::KINDS.len()],

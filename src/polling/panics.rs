@@ -1,4 +1,4 @@
-//! What the poll loop and the task of the PINGs need to restart after a panic.
+//! Helpers for restarting a poll loop, or the task that sends the PINGs, after a panic.
 
 use std::any::Any;
 use std::time::Duration;

@@ -125,7 +125,7 @@ impl Poller {
     ) -> Self {
         let resolver = context.resolver.clone().unwrap_or_else(Resolver::system);
         let mut connector = Connector::new(Arc::clone(cluster), poll_settings.timeout, Arc::clone(&resolver));
-        // With this limit on the backoff, a node that has returned is connected to by the second poll at the latest.
+        // The backoff is at most 1.5 poll intervals, so a node that is back gets a connection by the second poll at the latest.
         connector.max_backoff = poll_settings.interval + poll_settings.interval / 2;
         connector.counters = Arc::clone(&context.counters);
         let connector = Arc::new(connector);
@@ -187,14 +187,14 @@ impl Poller {
         self
     }
 
-    /// Leaves out of the snapshots what the exporter itself does not read.
+    /// Saves memory by leaving out of the snapshots the values that only users of the library read.
     #[doc(hidden)]
     pub fn with_small_snapshots(mut self) -> Self {
         self.nodes.kept = Kept::UsedValues;
         self
     }
 
-    /// The history of the cluster, for the next poller.
+    /// Ends the poller and returns the history of its cluster, so that a new poller can continue it after a reload.
     pub fn into_history(mut self) -> History {
         self.history.partial_key_counts = self.key_counter.partial;
         self.history.key_histories = self.key_reader.into_histories();
@@ -236,7 +236,7 @@ impl Poller {
                 self.context.counters.overruns.inc();
             }
 
-            // The next poll waits for these replies, because an interrupted query loses its connection.
+            // The slow logs are read before the next poll may start, because interrupting a query would close the poll's connection.
             let time_left = interval.saturating_sub(started.elapsed());
             let slow_logs = self.slow_log_reader.read_on_poll_connections(&mut self.nodes, time_left);
             tokio::select! {
@@ -272,7 +272,7 @@ impl Poller {
         }
     }
 
-    /// Queries all nodes, and then the watched keys. A capture has only the first part, and so no name of a key.
+    /// Queries all nodes, and then the watched keys. Captures call only `query_cluster`, so they contain no names of watched keys.
     async fn query_nodes_and_keys(&mut self, wait: KeyWait) -> Snapshots {
         let (_, mut snapshots) = self.query_cluster().await;
         let Some(view) = &mut snapshots.joined else { return snapshots };
@@ -343,8 +343,8 @@ impl Poller {
         result
     }
 
-    /// Updates the history, runs the checks and decides the alerts; in a large cluster on another thread. The history comes
-    /// back after a panic, too.
+    /// Updates the history, runs the checks and decides the alerts. In a large cluster, this runs on another thread. The history is moved
+    /// there, and is put back even if the analysis panics.
     async fn run_checks(&mut self, snapshots: Snapshots) -> PollResult {
         let settings = Arc::clone(&self.settings);
         let mut history = std::mem::take(&mut self.history);
@@ -357,8 +357,8 @@ impl Poller {
         result.unwrap_or_else(|panic| resume_unwind(panic))
     }
 
-    /// Queries all nodes of the cluster. The returned replies are without those of single commands unless [`Self::with_replies`]
-    /// was called. Replies and snapshots are in the same order.
+    /// Queries all nodes of the cluster, and returns their replies and their snapshots in the same order. The `command_replies` of each
+    /// node are empty unless [`Self::with_replies`] was called.
     pub async fn query_cluster(&mut self) -> (Vec<Replies>, Snapshots) {
         let mut poll = Snapshots { polled_at: now(), ..Snapshots::default() };
         let slow = self.schedule.start_poll(poll.polled_at);
@@ -427,7 +427,7 @@ impl Poller {
         polled.replies.into_iter().map(|node| node.replies).collect()
     }
 
-    /// Joins the snapshots that there are so far.
+    /// Builds a view of the cluster from the snapshots that `poll` has so far.
     async fn join(&self, mut poll: Snapshots) -> (ClusterView, Snapshots) {
         poll.duration = now().duration_since(poll.polled_at);
         poll.seeds = Some(self.seeds.addresses());

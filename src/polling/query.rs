@@ -1,9 +1,9 @@
 //! Queries one node: connects, authenticates, sends all commands in one pipeline and reads their replies, all before one
 //! deadline.
 //!
-//! The `redis` crate packs the commands, and runs the short connections of probes. Those of polls are our own: the crate's have a
-//! task and 30 KB of buffers each, and there are thousands of them, idle most of the time. Nor do they report why one was closed, or
-//! limit what a server sends.
+//! The `redis` crate packs the commands, and runs the short connections of probes. Polls use a connection type of our own, because there
+//! are thousands of them, mostly idle, and each connection of the crate has a task and 30 KB of buffers. The crate also does not report why
+//! a connection was closed, or limit what a server sends.
 
 #![allow(clippy::disallowed_methods, reason = "part of the shell: deadlines and response times need a clock")]
 

@@ -31,7 +31,8 @@ use rce_diagnosis::checks::{CHECKS, ExtraQuery};
 /// Time until an optional command is sent again that the ACL denies. It is long because the server logs every refusal.
 pub(crate) const RETRY_AFTER_REFUSAL: Duration = Duration::from_secs(3600);
 
-/// A setting can cut clients off, so one node is queried for its settings this much more often than all.
+/// Between two slow polls, single nodes are queried for their settings, so that a harmful change is noticed sooner. This happens at the
+/// slow interval divided by this number: every 10 s with a slow interval of 30 s.
 const SAMPLES_PER_SLOW_POLL: u32 = 3;
 
 /// The part of the schedule that concerns one query of one node.
@@ -124,7 +125,7 @@ pub(crate) struct Schedule {
     sampled: Option<Target>,
     /// Whether there are too many nodes to query all node tables with every poll.
     pub(crate) is_large_cluster: bool,
-    /// The slots for which enough readings have shown two primaries.
+    /// The slots that two primaries have claimed in enough polls to confirm a split brain. Their tables need no second reading.
     pub(crate) confirmed_conflicts: SlotSet,
     /// See [`Self::follow_settings`].
     followed_nodes: BTreeSet<Target>,
@@ -141,7 +142,8 @@ pub(crate) struct NodeSchedule {
     /// Whether CLUSTER LINKS is due in this poll.
     links: bool,
     last_links_query: LastQuery,
-    /// Whether CONFIG GET is due in this poll. Only the settings show a hold, which keeps a replica waiting for its sync.
+    /// Whether CONFIG GET is due in this poll. It is due for `followed_nodes`, and for a primary with a replica that waits for a full sync,
+    /// because only the settings show whether the sync is held back on purpose.
     settings: bool,
     command_stats: CommandStatsSchedule,
     /// When all keys of the node are to be counted again, between the polls.
@@ -192,13 +194,14 @@ impl Schedule {
         }
     }
 
-    /// Reads the settings of these nodes in the next poll, because steps change their holds or emergency values.
+    /// Makes the next poll read the settings of these nodes. On them, the steps of a finding change a setting temporarily, for example to
+    /// hold back full syncs, and the exporter must notice soon when it is set or set back.
     pub(crate) fn follow_settings<'a>(&mut self, nodes: impl Iterator<Item = &'a Target>) {
         self.followed_nodes = nodes.cloned().collect();
     }
 
-    /// Starts the queries of `targets`, and chooses those for CLUSTER LINKS. `members` is the known size of the cluster, `previous`
-    /// has the snapshots of the previous poll.
+    /// Prepares a round of queries: decides which `targets` get CLUSTER LINKS, CONFIG GET and INFO commandstats. `members` is the known
+    /// size of the cluster, and `previous` has the snapshots of the previous poll.
     pub(crate) fn start_round(
         &mut self,
         targets: &BTreeSet<Target>,
@@ -256,7 +259,8 @@ impl Schedule {
         }
     }
 
-    /// Makes the old tables due that have probably changed like the new ones.
+    /// Makes CLUSTER NODES due on the nodes that were not queried for it in this poll, if the `changes` in other tables probably affect
+    /// them.
     pub(crate) fn spread_changes(&mut self, snapshots: &[Arc<NodeSnapshot>], changes: &TableChanges) {
         for snapshot in snapshots.iter().filter(|snapshot| snapshot.has_old_table()) {
             if snapshot.cluster_nodes.as_ref().is_ok_and(|table| changes.concern(table)) {
@@ -270,7 +274,8 @@ impl Schedule {
         node.table = node.table.max(due);
     }
 
-    /// The positions of the nodes whose tables or links are due, in the order in which they are queried.
+    /// Returns the indices in `snapshots` of the nodes on which CLUSTER NODES or CLUSTER LINKS is due. Urgent nodes come first, and then
+    /// those with the oldest tables.
     pub(crate) fn list_due_tables(&self, snapshots: &[Arc<NodeSnapshot>]) -> Vec<usize> {
         let mut due = Vec::new();
         for (index, snapshot) in snapshots.iter().enumerate() {
@@ -295,7 +300,7 @@ impl Schedule {
         self.nodes.get(target).is_some_and(|node| node.table >= TableDue::Outdated)
     }
 
-    /// The commands that a node of a large cluster gets in a request of their own.
+    /// The commands of the separate request to a node of a large cluster: CLUSTER NODES, and CLUSTER LINKS if that is due.
     pub(crate) fn large_commands(&self, target: &Target) -> &'static [CommandId] {
         if self.nodes.get(target).is_some_and(|node| node.links) {
             &CommandId::GROWING_REPLIES

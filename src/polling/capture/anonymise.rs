@@ -72,7 +72,7 @@ impl Anonymiser {
                 replies.target = Target::Unix("/anonymised".into());
             }
 
-            // A timeout has no text of the resolver or the server.
+            // The text of an error can contain host names, so it is removed. A timeout has no such text.
             if let Some(error) = &mut replies.error
                 && !matches!(error, QueryError::Timeout { .. })
             {
@@ -100,8 +100,8 @@ impl Anonymiser {
         Reply::Array(names.map(|name| Reply::Bulk(name.into_bytes())).collect())
     }
 
-    /// Returns the substitute for a user name. `default` stays: every server has that user, and a refusal to it identifies some
-    /// services.
+    /// Returns the substitute for a user name. `default` is not replaced: every server has that user, and some managed services are
+    /// recognised by the commands that they refuse to it.
     fn replace_user(&mut self, name: &[u8]) -> String {
         if name == b"default" {
             return "default".to_owned();
@@ -195,7 +195,8 @@ fn is_id(word: &str) -> bool {
     word.len() == ID_DIGITS && word.bytes().all(|c| c.is_ascii_hexdigit())
 }
 
-/// Finds the hosts in the settings of a node. A node table has only one of them.
+/// Finds the addresses in the `cluster-announce-…` settings of a node. They are searched separately because CLUSTER NODES shows only one of
+/// them.
 fn find_announced_hosts(replies: &Replies) -> Vec<String> {
     const SETTINGS: [&[u8]; 3] =
         [b"cluster-announce-ip", b"cluster-announce-client-ipv4", b"cluster-announce-client-ipv6"];

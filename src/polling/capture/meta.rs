@@ -72,7 +72,7 @@ pub(super) struct ClientError {
 }
 
 impl ClientError {
-    /// The recorded cause; `None` if there is none, or if only a later version knows it.
+    /// The recorded cause of the error; `None` if there is none, or if a later version of the exporter wrote one that is unknown here.
     pub(super) fn cause(&self) -> Option<ErrorCause> {
         ErrorCause::deserialize(self.cause.as_ref()?).ok()
     }

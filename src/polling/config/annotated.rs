@@ -16,7 +16,8 @@ pub const EXAMPLE: &str = include_str!("../../../config.example.yaml");
 
 type Keys = Map<String, Value>;
 
-/// Renders valid settings as YAML that means the same in any directory. Also returns what the user has to add.
+/// Renders a valid configuration as YAML with absolute paths and without secrets. Also returns instructions that tell the user how to add
+/// the secrets again.
 ///
 /// # Errors
 /// The configuration file cannot be read or parsed.
@@ -57,8 +58,8 @@ fn render_storage(configured: &Value) -> String {
     format!("\nstorage:\n{}", render_keys(&Keys::from_iter([("path".to_owned(), path)]), "  "))
 }
 
-/// Makes paths absolute, and removes keys without a value, which only took back a default. `tls` without a value stays:
-/// only the servers show what it means.
+/// Makes paths absolute, and removes keys without a value, because their only purpose was to cancel a default. `tls` without a value is
+/// kept, because whether it means TLS or plain text depends on the servers.
 fn make_portable(keys: &mut Keys) {
     keys.retain(|key, value| !value.is_null() || key == "tls");
     for (key, value) in keys {

@@ -12,7 +12,7 @@ use rce_cluster::model::text_encoding::{NO_UTF8, convert_to_utf8, is_invisible};
 /// Maximum size of a file with a user name or password.
 const MAX_SECRET_BYTES: u64 = MIB;
 
-/// The user of a connection that names none.
+/// The ACL user that the server assumes if no user name is sent.
 const DEFAULT_USER: &str = "default";
 
 /// Where a secret comes from.
@@ -68,8 +68,8 @@ pub fn trim_line(text: &str) -> &str {
     text.split_at(visible.len() + blank.find(['\r', '\n']).unwrap_or(blank.len())).0
 }
 
-/// Describes a sign that a user name or password is mistyped, as the end of a sentence about it. The secret may be right all the same, so
-/// the text is shown only after a server has refused it.
+/// Looks for a typical mistake in a user name or password, and describes it as the end of a sentence: "has spaces at the end: remove them".
+/// The secret may still be right, so the text is shown only after a server has refused the login.
 pub fn find_secret_mistake(secret: &SecretString) -> Option<&'static str> {
     const QUOTES: [char; 7] = ['"', '\'', '“', '”', '„', '‘', '’'];
     let text = secret.expose_secret();
@@ -155,7 +155,8 @@ pub struct Credentials {
 }
 
 impl Credentials {
-    /// The ACL user for printed commands; `None` if its file cannot be read, or if it is the same as a password that is given directly.
+    /// Reads the name of the ACL user, to show it in printed commands. Returns `None` if the name is in a pipe or an unreadable file, or if
+    /// it equals a password that is given directly, which must not be printed.
     #[doc(hidden)]
     pub fn read_user_name(&self) -> Option<String> {
         let Some(name) = &self.username else { return Some(DEFAULT_USER.to_owned()) };

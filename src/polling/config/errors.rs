@@ -1,7 +1,7 @@
 //! Errors of a configuration: all of them at once, each with the place that has to be changed.
 //!
-//! Where a space, a colon or a quote is missing, any text can be a secret. So errors name known keys only, and repeat only
-//! values of keys that cannot hold a secret.
+//! A missing space, colon or quote can turn a password into part of a key or of another value. So errors print only known keys, and only
+//! the values of keys that cannot hold a secret.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -88,10 +88,10 @@ pub(super) fn format_error(origin: &Origin, path: &str, message: &str) -> String
 pub(super) struct KeyError {
     /// The path of the key.
     pub(super) path: String,
-    /// Bytes at the end of the path that are not printed, because they are no known key.
+    /// Number of bytes at the end of `path` that are not printed, because they are not a known key and so may be a secret.
     pub(super) hidden: usize,
     pub(super) message: String,
-    /// The key is unknown, and resembles no key of its section.
+    /// Whether the key is unknown and resembles no key of its section, so that it may belong to another section.
     pub(super) may_be_misplaced: bool,
 }
 
@@ -114,7 +114,7 @@ pub(super) struct Report {
     pub(super) errors: Vec<KeyError>,
     /// What is probably a mistake, and does not keep the exporter from starting.
     pub(super) warnings: Vec<KeyError>,
-    /// Keys whose values could not be read: from there on they count as absent.
+    /// Paths of the keys whose values could not be read. Validation treats these keys as absent.
     unreadable: BTreeSet<String>,
     /// The sections that contain an unreadable key.
     incomplete: BTreeSet<String>,
@@ -226,7 +226,7 @@ impl fmt::Display for Suggestion<'_> {
     }
 }
 
-/// Words of alert rules, and the keys that set the same for a check.
+/// Keys of Prometheus alert rules that people may write for a check, each with the key that this exporter has for the same purpose.
 const WORDS_OF_RULES: [(&str, &str); 2] = [("priority", "severity"), ("for", "hold")];
 
 /// Suggests what to write instead of an unknown key: the known name that is at most two edits away, or else all known names. If

@@ -56,7 +56,8 @@ impl ConfigFile {
         })
     }
 
-    /// Finds a character of a legacy code page, unless all are in comments, where they do no harm.
+    /// Finds the offset of the first character that was not valid UTF-8, as in a file in Latin-1. Returns `None` if all such characters are
+    /// in comments, where they do no harm.
     fn find_legacy_character(&self, root: Option<&Value>) -> Option<usize> {
         const REPLACED: char = char::REPLACEMENT_CHARACTER;
         if !self.has_replacements || root.is_some_and(|root| !root.to_string().contains(REPLACED)) {
@@ -71,7 +72,7 @@ impl ConfigFile {
             }
         }
 
-        // A # in a value begins no comment.
+        // The loop took every `#` for the start of a comment. But if the file could be parsed, one of its values has the character.
         root.and(self.text.find(REPLACED))
     }
 
@@ -81,7 +82,7 @@ impl ConfigFile {
             ValueKind::Table(_) => return Ok(root),
             ValueKind::Nil => return Ok(Map::<String, Value>::new().into()),
             ValueKind::Array(_) => "found a list, wanted a map of keys",
-            // A file of plain text is refused here. In the merge with flags, it would be replaced silently.
+            // A file of plain text must be refused here, because the merge with the flags would silently replace the text.
             _ if self.text.trim().contains(char::is_whitespace) => {
                 "found text, wanted a map of keys: this looks like another kind of file, not a configuration"
             }
@@ -94,7 +95,7 @@ impl ConfigFile {
         self.path.extension().is_some_and(|ending| ending.eq_ignore_ascii_case("toml"))
     }
 
-    /// The line of what begins at this offset.
+    /// The file, line and column of a byte offset in the text.
     pub(super) fn line(&self, offset: usize) -> Origin {
         let (line, column) = position(&self.text, offset);
         Origin::Line(self.path.clone(), line, column)

@@ -1,4 +1,5 @@
-//! Finds mistakes in the names of watched keys. A name that is misread has the length 0 for ever, like an empty queue.
+//! Finds mistakes in the names of watched keys. They would go unnoticed, because a key that does not exist has the length 0, like an empty
+//! queue.
 
 /// The settings that list names of keys.
 pub(super) const KEY_LISTS: [&str; 2] = ["watched_keys", "watched_schedules"];
@@ -7,7 +8,8 @@ pub(super) const KEY_LISTS: [&str; 2] = ["watched_keys", "watched_schedules"];
 pub(super) const NEEDS_QUOTES: &str =
     "YAML reads braces as a map: put the name of the key in quotes, as in \"{tag}key\"";
 
-/// Finds the first brace in a list of keys that YAML cannot read as text. Returns its offset.
+/// Finds the first unquoted `{` in `watched_keys` or `watched_schedules`, and returns its offset. YAML reads a hash tag without quotes, as
+/// in `{tag}key`, as a map.
 pub(super) fn find_unquoted_brace(text: &str) -> Option<usize> {
     let mut offset = 0;
     for line in text.split_inclusive('\n') {
@@ -35,7 +37,7 @@ fn find_brace_in_value(text: &str) -> Option<usize> {
         if value.starts_with('[') {
             return find_brace_in_brackets(text.get(start..)?).map(|brace| start + brace);
         }
-        // Such a line is the next setting, or the next cluster.
+        // A line with a key and a colon begins the next setting or the next cluster, so the list has ended.
         if !value.starts_with('#') && (item.contains(": ") || item.trim_end().ends_with(':')) {
             return None;
         }
@@ -65,7 +67,8 @@ fn find_brace_in_brackets(text: &str) -> Option<usize> {
     None
 }
 
-/// The warning for a name that looks like the syntax of another program, or of a list.
+/// Returns a warning if the name of a watched key looks like a mistake: `db0=name`, a pattern, or a name with the dash, bracket or quote of
+/// a list.
 pub(super) fn find_syntax_in_name(name: &str) -> Option<&'static str> {
     let database = name.split_once('=').and_then(|(database, _)| database.strip_prefix("db"));
     if database.is_some_and(|number| number.parse::<u32>().is_ok()) {

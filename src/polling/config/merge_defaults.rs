@@ -5,8 +5,8 @@ use config::{ConfigError, Map, Value, ValueKind};
 use super::seed::{Seed, resolve_lone_words};
 use super::tls_key::{EmptyTls, prepare_merge};
 
-/// The key under which values are merged. At the top level, the `config` crate would take a key `poll.interval` for `interval`
-/// under `poll`. Below another key it does not.
+/// An artificial top-level key, below which all values are merged. At the top level, the `config` crate would split a key such as
+/// `poll.interval` at its dot. Below another key, it leaves the key as it is.
 pub(super) const ROOT: &str = "file";
 
 /// Merges each of the `clusters` over the `defaults`.
@@ -53,7 +53,8 @@ fn add_defaults(cluster: &mut Value, defaults: &Value, empty_tls: EmptyTls) -> R
     Ok(())
 }
 
-/// Which of user name and password the seeds of a cluster replace. The word of `redis://word@host` is only one of the two.
+/// Returns which of the keys `username` and `password` a cluster does not inherit from the defaults, because its seeds have a login. A seed
+/// such as `redis://word@host` replaces only one of the two.
 fn find_logins_in_seeds(own: &Map<String, Value>, defaults: &Map<String, Value>) -> &'static [&'static str] {
     let mut seeds = own.get("seeds").map(parse_seeds_with_login).unwrap_or_default();
     if seeds.is_empty() {

@@ -1,4 +1,4 @@
-//! Explains unknown keys that another section has: most often their indentation is wrong.
+//! Improves the error about a key that is unknown in its section but exists in another one. Most often its indentation is wrong.
 
 use super::errors::Report;
 use super::raw::{RawCluster, RawConfig, RawPoll, RawShard, RawStorage};

@@ -54,7 +54,7 @@ pub(super) fn locate_errors(
     if is_valid { Ok(lines) } else { Err(ConfigErrors(lines)) }
 }
 
-/// An origin, with the offset if it is the file. Lines are counted only for what is shown.
+/// Where a key was given, with its byte offset if it is in the file. The offset is converted to a line only for errors that are shown.
 type Place = (Origin, Option<usize>);
 
 /// Where each key was given.
@@ -97,7 +97,8 @@ impl Origins<'_> {
     }
 }
 
-/// Cuts the name of a variable off after the keys in the `known` path. The rest becomes `…`.
+/// Shortens the name of an environment variable to the keys in the `known` path, because the unknown rest may be a secret. The rest becomes
+/// `…`.
 fn hide_unknown_keys(name: &str, known: &str) -> String {
     let keys = name.strip_prefix(PREFIX).unwrap_or(name).split("__");
     let known = keys.take(known.split('.').filter(|key| !key.is_empty()).count());

@@ -7,7 +7,7 @@ use rce_cluster::model::text_encoding::{convert_to_utf8, trim_pasted};
 
 const DASHES: &str = "-----";
 
-/// Marks by which a file with other content is recognised, each with the description of that content.
+/// Texts that show that a file has something other than the wanted certificate or key, each with a description for the error message.
 const OTHER_CONTENTS: [(&str, &str); 10] = [
     ("BEGIN PKCS7", "a PKCS #7 bundle: convert it with `openssl pkcs7 -print_certs`"),
     ("BEGIN TRUSTED CERT", "a certificate with trust settings: convert it with `openssl x509`"),
@@ -83,7 +83,7 @@ fn describe_missing(wanted: &str, text: &str) -> String {
     }
 }
 
-/// Describes an error of a PEM text without its lines, which may belong to a key.
+/// Describes an error of the PEM parser. It does not quote the file, which may hold a private key.
 fn describe(error: &Error) -> &'static str {
     match error {
         Error::MissingSectionEnd { .. } => "is incomplete: a line -----END is missing",

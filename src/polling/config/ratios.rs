@@ -1,4 +1,4 @@
-//! Keys in `_ratio`: people write `0.8`, `80%` or `80`.
+//! Normalises the values of keys that end in `_ratio`, which people write as `0.8`, `80%` or `80`.
 
 use config::{Value, ValueKind};
 
@@ -6,7 +6,7 @@ use super::errors::Report;
 use rce_cluster::model::text_encoding::trim_pasted;
 use rce_cluster::model::units::parse_number;
 
-/// Ratios that are no share of a whole: 2 and more can be meant as written.
+/// The limits that are factors, and not shares of a whole. For these, a value such as 2 is not converted to 2 %.
 const FACTORS: [&str; 5] = [
     "fragmentation_ratio",
     "fragmentation_elevated_ratio",
@@ -18,7 +18,7 @@ const FACTORS: [&str; 5] = [
 /// From this value on, a ratio in `FACTORS` is probably meant as a percentage.
 const UNLIKELY_FACTOR: f64 = 10.0;
 
-/// A share that can also be a factor: a replica may be allowed to lag by several backlogs.
+/// A limit that is usually a share of the replication backlog, but can exceed 1: a replica may be allowed to lag by several backlogs.
 const BACKLOG_RATIO: &str = "replication_lag_backlog_ratio";
 
 /// Converts a percentage to a ratio: `80%` becomes 0.8. For a limit that is a share of a whole, a plain number from 2 to 100

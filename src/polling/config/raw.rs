@@ -27,7 +27,8 @@ pub(super) struct RawConfig {
     pub(super) poll: Keys<RawPoll>,
     /// The values that are merged into each [`RawCluster`]. They include no name and no seeds.
     pub(super) defaults: Value,
-    /// Each value becomes a [`RawCluster`]. The clusters are read one by one, because every error repeats the reading.
+    /// The clusters, still untyped. Each is read into a [`RawCluster`] separately, because reading starts again after every error, and
+    /// should not repeat all clusters.
     pub(super) clusters: Vec<Value>,
     pub(super) shard: Keys<RawShard>,
     pub(super) storage: Keys<RawStorage>,

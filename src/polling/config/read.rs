@@ -29,18 +29,20 @@ const LISTS: [&str; 11] = [
     "curve_preferences",
 ];
 
-/// Where relative paths begin.
+/// The directories against which relative paths are resolved.
 pub(super) struct Directories<'a> {
     /// Where relative paths in the configuration file begin. Paths in flags and variables begin in the working directory.
     pub(super) file: &'a Path,
     /// systemd's directory of credentials, if there is one. Relative names of files with secrets begin there, whichever source names them.
     pub(super) credentials: Option<PathBuf>,
-    /// For `storage.path` in the configuration file, if systemd provides it: the service can write nowhere else.
+    /// systemd's state directory, if there is one. A relative `storage.path` in the configuration file begins there, because the service
+    /// can write nowhere else.
     pub(super) state: Option<PathBuf>,
 }
 
 impl Directories<'_> {
-    /// Makes relative paths complete, converts percentages and splits lists that are given as one text. Reports items of lists without value.
+    /// Resolves relative paths, converts percentages, and splits lists that are given as one text with commas. Also reports list items that
+    /// have no value.
     pub(super) fn normalize(&self, path: &str, key: &str, value: &mut Value, report: &mut Report) {
         let is_from_file = value.origin().is_none();
         match &mut value.kind {
@@ -142,13 +144,13 @@ impl<'de, T: Deserialize<'de>> Visitor<'de> for KeysVisitor<T> {
     }
 }
 
-/// The error about text in place of a section. It is often a key without a space after its colon.
+/// The error message for a plain text where a section is expected. The cause is often a key without a space after its colon.
 pub(super) fn explain_text<'de, T: Deserialize<'de>>(text: &str, wanted: &str) -> String {
     let remedy = suggest(text, list_keys::<T>().iter().copied());
     format!("found text, wanted {wanted}: {remedy}")
 }
 
-/// The keys of a section, from the error about an unknown one.
+/// Lists the keys of the section `T`. It deserialises an unknown key on purpose, because serde then names all known keys in its error.
 pub(super) fn list_keys<'de, T: Deserialize<'de>>() -> &'static [&'static str] {
     match T::deserialize(MapDeserializer::new(std::iter::once(("", ())))) {
         Err(ReadError { mismatch: Mismatch::UnknownKey(known), .. }) => known,
@@ -156,8 +158,8 @@ pub(super) fn list_keys<'de, T: Deserialize<'de>>() -> &'static [&'static str] {
     }
 }
 
-/// Deserialises the values under `path`. One that does not fit is reported and removed, and the rest is read again,
-/// until there are more errors than are shown.
+/// Deserialises the values under `path`. A value that does not fit is reported and removed, and the rest is read again, so that one run
+/// finds all errors. After more than `MAX_SHOWN` errors, it gives up and returns the default.
 pub(super) fn read<T: DeserializeOwned + Default>(values: &mut Value, path: &str, report: &mut Report) -> T {
     let mut failures = 0;
     while values.kind != ValueKind::Nil {
@@ -194,7 +196,7 @@ pub(super) fn read<T: DeserializeOwned + Default>(values: &mut Value, path: &str
     T::default()
 }
 
-/// Reports and removes all unknown keys of a section. Returns whether it could.
+/// Reports and removes all unknown keys of a section. Returns whether it has removed any.
 fn remove_unknown_keys(section: Option<&mut Value>, known: &[&str], path: &str, report: &mut Report) -> bool {
     let mut unknown = Vec::new();
     if let Some(Value { kind: ValueKind::Table(table), .. }) = section {

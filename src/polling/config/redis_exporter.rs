@@ -112,8 +112,8 @@ pub fn convert_redis_exporter(
 }
 
 impl GivenSettings {
-    /// Reads the environment and then the flags, which override it. An empty value is none, but an empty address turns
-    /// the default off.
+    /// Reads the environment and then the flags, which override it. Empty values are dropped, except that of `redis.addr`: an empty address
+    /// tells redis_exporter not to use its default address.
     fn read(arguments: &[String], environment: &BTreeMap<String, String>) -> Result<Self, String> {
         let mut settings = BTreeMap::new();
         for flag in &FLAGS {
@@ -173,7 +173,8 @@ impl GivenSettings {
         keys
     }
 
-    /// User name and password file, with the reason why the password is not here.
+    /// Writes the lines `username` and `password_file` of a cluster. If the user has to create that file, a comment says where to find the
+    /// password.
     fn credentials(&self, seed: &Seed, file: Option<&PasswordFile>, suffix: &str) -> String {
         let user = self.username(seed, file);
         let origin = self.0.get("redis.password-file").map_or("", |given| &given.origin);
@@ -201,7 +202,7 @@ impl GivenSettings {
         )
     }
 
-    /// The user name, unless it is or may be the password.
+    /// Writes the line `username` of a cluster. If the name is or may be the password, it writes a warning instead.
     fn username(&self, seed: &Seed, file: Option<&PasswordFile>) -> String {
         let has_file = file.is_some_and(|file| !file.lists_without_password(seed));
         let given = self.0.get("redis.password").map(|given| &given.value);
@@ -219,7 +220,8 @@ impl GivenSettings {
             return WITHHELD_USER.to_owned();
         }
 
-        // The keys of redis_exporter's password file have a user name without a password, so such a seed gets a warning.
+        // The word in `redis://word@host` is probably a user name here, as in the addresses of redis_exporter's password file. That is not
+        // certain, so it gets a warning.
         let is_warned = is_doubtful && seed.password.is_none();
         format!("{}    username: {}\n", if is_warned { DOUBTFUL_USER } else { "" }, quote(user))
     }
@@ -260,7 +262,7 @@ impl GivenSettings {
         if level.is_empty() && !is_json { String::new() } else { format!("log:\n{level}{format}") }
     }
 
-    /// A comment for each setting that has no counterpart.
+    /// Writes a comment for each given setting of redis_exporter that was not converted, with the reason.
     fn missing(&self, uses_tls: bool, keys: &SingleKeys) -> String {
         let mut text = keys.describe_left_out();
         for flag in &FLAGS {
@@ -293,7 +295,7 @@ fn replace_tcp_scheme(address: &str) -> String {
     address.strip_prefix("tcp://").map_or_else(|| address.to_owned(), |rest| format!("redis://{rest}"))
 }
 
-/// Whether the first argument is the program, as in a line that was copied from a unit.
+/// Whether an argument is the path of redis_exporter itself, as in a command line that was copied from a systemd unit.
 fn is_program(argument: &str) -> bool {
     let name = argument.rsplit('/').next().unwrap_or_default().replace('-', "_");
     !argument.starts_with('-') && name.ends_with("redis_exporter")
@@ -303,8 +305,8 @@ fn is_switch_value(argument: &str) -> bool {
     SWITCH_VALUES.iter().any(|word| argument.trim_end_matches('\r').eq_ignore_ascii_case(word))
 }
 
-/// A comment if redis_exporter reads the arguments otherwise than they are meant. It takes no value for a switch from the next
-/// argument, and stops reading there.
+/// Writes a warning if a switch has its value in a separate argument, as in `--debug false`, and that makes a difference. redis_exporter
+/// then turns the switch on and ignores all later arguments, while the conversion uses them as they are written.
 fn warn_of_ignored_arguments(arguments: &[String]) -> String {
     for (n, (first, value)) in arguments.iter().tuple_windows().enumerate() {
         if let Ok((flag @ Flag { is_switch: true, .. }, None)) = parse_flag(first)
@@ -338,7 +340,7 @@ fn parse_flag(argument: &str) -> Result<(&'static Flag, Option<&str>), String> {
     Ok((flag, value))
 }
 
-/// Removes from a value what a file of variables adds to it: line ends and, except from a password, spaces and quotes.
+/// Removes line ends from a value, which an environment file can add. Except in a password, it also removes surrounding spaces and quotes.
 fn trim_value<'a>(flag: &Flag, value: &'a str) -> &'a str {
     if flag.name == "redis.password" { value.trim_end_matches(['\r', '\n']) } else { trim_pasted(value) }
 }

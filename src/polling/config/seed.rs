@@ -19,17 +19,18 @@ const SCHEMES: [(&str, bool); 4] = [("redis", false), ("rediss", true), ("valkey
 #[derive(Clone)]
 pub(super) struct Seed {
     pub(super) target: Target,
-    /// Whether the scheme means TLS; nothing for `host:port` and unix sockets.
+    /// Whether the scheme of the URL means TLS; `None` for `host:port` and unix sockets.
     pub(super) tls: Option<bool>,
     /// User name of the URL, decoded.
     pub(super) username: Option<SecretString>,
     /// Password of the URL, decoded.
     pub(super) password: Option<SecretString>,
-    /// Whether no colon stands before the `@`. `redis-cli` and redis_exporter take that word for the password.
+    /// Whether the URL has one word without a colon before the `@`, as in `redis://word@host`. `redis-cli` and redis_exporter take that
+    /// word for the password.
     pub(super) has_lone_word: bool,
 }
 
-/// The warning about a word before the `@` that stays the user name.
+/// The warning for `redis://word@host` if the word is used as the user name.
 pub(super) const LONE_WORD: &str = "the word before the @ is used as the user name, because another password is given. redis-cli would \
                                     use it as the password: remove it from the address, and set username if it is one";
 
@@ -135,7 +136,7 @@ fn unix(path: &str) -> Result<Target, String> {
     }
 }
 
-/// Parses the address that replaces another one: `host:port` or `unix:///path`.
+/// Parses a value of `address_map`: `host:port` or `unix:///path`.
 pub(super) fn target(text: &str) -> Result<Target, String> {
     if let Some(path) = text.strip_prefix("unix://") {
         return unix(path);

@@ -20,7 +20,8 @@ pub fn load_selected(sources: &Sources) -> Result<Config, ConfigErrors> {
         return load(sources);
     }
 
-    // The times in the file may fit together only with a flag of the daemon, which a printed command does not have.
+    // The `poll` durations in the file may be valid only together with a flag of the running exporter, such as `--poll.interval`. This
+    // command does not have that flag, so after an error it tries the default durations.
     let mut config =
         load(&whole_file).or_else(|errors| load(&whole_file.with_default_times()).map_err(|_| errors))?;
 

@@ -55,7 +55,8 @@ fn hash(text: &str) -> u64 {
     })
 }
 
-/// The number at `index` in the sequence of `SplitMix64` with this seed.
+/// The weight of the exporter `index` for the cluster whose name has the hash `seed`. It is the number at `index` in the `SplitMix64`
+/// sequence with that seed.
 fn weight(seed: u64, index: u32) -> u64 {
     let step = 0x9e37_79b9_7f4a_7c15_u64;
     let mut x = seed.wrapping_add(step.wrapping_mul(u64::from(index) + 1));

@@ -16,8 +16,8 @@ use super::tls_key::{EmptyTls, read_switch};
 /// The beginning of all environment variables of the exporter. The key follows, with `__` in place of each dot.
 pub const PREFIX: &str = "REDIS_CLUSTER_EXPORTER_";
 
-/// The path of the one cluster that environment variables and flags can describe under `cluster`. It is the first and only
-/// cluster.
+/// The path of keys to which flags such as `--cluster.name` and the `CLUSTER__…` variables are mapped. They describe a single cluster,
+/// which replaces those of the file.
 const CLUSTER: &str = "clusters[0].";
 
 /// The variables for the key `tls`, without the prefix.
@@ -89,7 +89,7 @@ impl Sources {
 
     /// The environment variables that set keys, with their values. An empty one sets nothing.
     fn variables(&self) -> impl Iterator<Item = (&String, &str)> {
-        // A line end can be part of a password: the login tries it with and without.
+        // A password is not trimmed, because a line end can be part of it. The login tries it with and without the line end.
         let trimmed = self
             .environment
             .iter()
@@ -100,13 +100,14 @@ impl Sources {
         })
     }
 
-    /// The full name of a variable, if it is there and empty.
+    /// Returns the name of a variable with its prefix, if the variable is set but empty.
     fn find_empty_variable(&self, name: &str) -> Option<&String> {
         let (name, value) = self.environment.get_key_value(&format!("{PREFIX}{name}"))?;
         trim_line(value).is_empty().then_some(name)
     }
 
-    /// Merges file < environment < command line, and for each cluster `defaults` < cluster.
+    /// Merges all sources: the environment overrides the file, and the command line overrides both. The keys of each cluster then override
+    /// `defaults`.
     pub(super) fn merge(
         &self,
         file: Option<&ConfigFile>,
@@ -131,7 +132,8 @@ impl Sources {
             }
         }
 
-        // `false` also turns off the keys below `tls` that other variables set, and `true` keeps them.
+        // Variables for `tls` itself are merged after the others. `false` discards the keys below `tls` that other variables set, and
+        // `true` keeps them.
         let (tls, variables): (Vec<_>, Vec<_>) =
             self.variables().partition(|(name, _)| is_tls_key(&key_of(name)));
         let (on, off): (Vec<_>, Vec<_>) =
@@ -176,13 +178,14 @@ impl Sources {
         Ok(root)
     }
 
-    /// The keys that environment and command line set, and by what.
+    /// The keys that are set outside the file, each with the variable or flag that sets it.
     pub(super) fn given_keys(&self) -> BTreeMap<String, Origin> {
         let variables = self.variables().map(|(name, _)| (key_of(name), Origin::Variable(name.clone())));
         let flags = self.flags.keys().map(|name| (key_of(name), Origin::Flag(name.clone())));
         let has_seeds = !self.seeds.is_empty();
         let seeds = has_seeds.then(|| (format!("{CLUSTER}seeds"), Origin::Flag("seed".to_owned())));
-        // An empty variable for TLS is listed under `defaults`, because it describes no cluster.
+        // An empty variable for `tls` is always listed under `defaults`. As a key of `clusters[0]`, it would replace the clusters of the
+        // file.
         let empty = TLS_VARIABLES.into_iter().filter_map(|name| self.find_empty_variable(name));
         let empty = empty.map(|name| ("defaults.tls".to_owned(), Origin::Variable(name.clone())));
         empty.chain(variables).chain(flags).chain(seeds).collect()
@@ -196,14 +199,14 @@ fn as_environment<'a>(values: impl IntoIterator<Item = (&'a String, impl Into<St
     Environment::default().source(Some(by_path.collect()))
 }
 
-/// The seeds in one argument: clients write them with commas. A comma in a URL may belong to its password.
+/// Splits an argument such as `host1:6379,host2:6379` into its seeds. A URL is not split, because a comma may belong to its password.
 fn split_seeds(argument: &str) -> Vec<&str> {
     let is_list = argument.contains(',') && !argument.contains(['@', '/']);
     if is_list { argument.split_terminator(',').collect() } else { vec![argument] }
 }
 
-/// Kubernetes gives every container variables for every service of its namespace: one that is called
-/// `redis-cluster-exporter-metrics` makes `REDIS_CLUSTER_EXPORTER_METRICS_PORT_19121_TCP_ADDR` and others.
+/// Whether a variable was set by Kubernetes, and so is no setting. Kubernetes gives each container variables for every Service of its
+/// namespace. A Service named `redis-cluster-exporter-metrics` causes `REDIS_CLUSTER_EXPORTER_METRICS_PORT_19121_TCP_ADDR` and others.
 fn is_service_link(key: &str, value: &str) -> bool {
     let words: Vec<&str> = key.split('_').collect();
     let has_link_words = words.windows(2).any(|pair| match pair {
@@ -224,7 +227,7 @@ fn key_of(name: &str) -> String {
     let key = name.to_lowercase().replace("__", ".").replace('-', "_");
     match key.strip_prefix("cluster.") {
         Some(key) => format!("{CLUSTER}{key}"),
-        // The flag has the name that it has in every Prometheus exporter, with one dot more.
+        // The flag is named `--web.config.file`, as in other Prometheus exporters, but its key is `web.config_file`.
         None if key == "web.config.file" => "web.config_file".to_owned(),
         None => key,
     }

@@ -1,5 +1,5 @@
-//! Finds what a configuration picks up on its way through a web page, a chat or a word processor. Parsers take it for a part of
-//! a key or value, or fail at another place.
+//! Finds characters that get into a configuration when it is copied from a web page, a chat or a word processor, such as typographic
+//! quotes. Parsers take them for part of a key or value, or report an error at another place.
 
 use rce_cluster::model::text_encoding::is_invisible;
 

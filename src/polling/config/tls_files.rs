@@ -126,7 +126,7 @@ pub(crate) fn is_old_version(error: &CertificateError) -> bool {
 /// Makes a store of certificate authorities to trust.
 ///
 /// # Errors
-/// A certificate cannot be one.
+/// One of the certificates is damaged.
 pub fn authorities(certificates: &[CertificateDer<'static>]) -> Result<Arc<RootCertStore>, String> {
     let mut store = RootCertStore::empty();
     for (certificate, number) in certificates.iter().zip(1..) {

@@ -28,7 +28,8 @@ pub(super) enum TlsKey {
     On(Tls),
 }
 
-/// Which variables for `tls` are empty. Such a variable counts as the key without a value, unless something else sets the key.
+/// Whether the variables `DEFAULTS__TLS` and `CLUSTER__TLS` are set but empty. Such a variable counts as `tls` without a value, unless
+/// something else sets the key.
 #[derive(Clone, Copy)]
 pub(super) struct EmptyTls {
     pub(super) of_defaults: bool,
@@ -60,7 +61,8 @@ pub(super) fn prepare_merge(
     match read_switch(own) {
         // `true` becomes an empty map, so that the merge keeps the TLS settings of the defaults.
         Some(true) => *own = Map::<String, Value>::new().into(),
-        // An empty value takes back the `tls` of the defaults. In every version, that has meant no TLS.
+        // In a cluster, `tls` without a value cancels the `tls` of the defaults. This case is not ambiguous: all versions read it as no
+        // TLS.
         None if own.kind == ValueKind::Nil && defaults.contains_key("tls") => {
             cluster.remove("tls");
             defaults.remove("tls");

@@ -19,7 +19,7 @@ use super::{Cluster, Config, ExporterShard, Poll, Sources, Web};
 /// Shortest interval of the polls.
 const SHORTEST_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Makes a configuration, which is only valid if the report has no errors afterwards.
+/// Fills in defaults and validates the configuration. The result may be used only if no errors were added to the `report`.
 pub(super) fn validate(raw: RawConfig, sources: &Sources, report: &mut Report) -> Config {
     let poll = poll(&raw.poll.0, report);
     let mut clusters =

@@ -34,7 +34,7 @@ pub struct WebConfig {
     pub headers: Vec<(HeaderName, HeaderValue)>,
     /// The rate limit of requests.
     pub rate: Option<Rate>,
-    /// Settings that have no effect here, or not the intended one, for the log.
+    /// Messages for the log about settings that this server ignores, or that probably do not have the intended effect.
     pub notes: Vec<String>,
 }
 
@@ -70,14 +70,15 @@ impl fmt::Debug for WebConfig {
 pub struct Rate {
     /// Average time between requests. Not zero.
     pub interval: Duration,
-    /// Requests that may come at once; with 0 none is answered.
+    /// Number of requests that may come at once. With 0, all requests are refused.
     pub burst: u32,
 }
 
 /// A web configuration as it was read.
 #[derive(Debug)]
 pub struct Reading {
-    /// The file and those that it names, even if it is invalid: a change of any of them may correct it.
+    /// The configuration file and the files that it names. They are listed even if the configuration is invalid, because a change of any of
+    /// them may correct it.
     pub watched_files: WatchedFiles,
     /// The web configuration, or all its errors.
     pub outcome: Result<WebConfig, ConfigErrors>,
@@ -123,7 +124,8 @@ fn validate(path: &Path, watched_files: &mut WatchedFiles) -> Result<WebConfig, 
     Ok(WebConfig { tls, users, headers, rate, notes })
 }
 
-/// Validates headers. An empty value sets none, unless only certain values are allowed.
+/// Validates the configured response headers. A header with an empty value is left out, unless the header allows only certain values: then
+/// the empty value is an error.
 fn headers(raw: RawHeaders, section: &mut Section<'_>) -> Vec<(HeaderName, HeaderValue)> {
     let any: &[&str] = &[];
     let given = [

@@ -13,10 +13,10 @@ use super::key_names::{NEEDS_QUOTES, find_unquoted_brace};
 /// Maximum number of keys and values, with those that aliases repeat.
 const MAX_VALUES: usize = 500_000;
 
-/// The message for an error of any other kind.
+/// The message for a YAML error that has no message of its own.
 const NO_YAML: &str = "no valid YAML: quote it to have it as text";
 
-/// An error and its place, from line 1 and column 1.
+/// A YAML error with its line and column, both counted from 1.
 pub(super) struct YamlError {
     pub(super) line: usize,
     pub(super) column: usize,
@@ -26,14 +26,15 @@ pub(super) struct YamlError {
 /// Parses a YAML text.
 ///
 /// # Errors
-/// It is not valid, or would lose text that is probably meant as a value.
+/// The text is not valid YAML, or YAML would silently drop something that is probably meant as a password or user name.
 pub(super) fn parse_yaml(text: &str) -> Result<Value, YamlError> {
     let options = serde_saphyr::options! {
         with_snippet: false,
         strict_booleans: true,
         non_finite_float_policy: NonFiniteFloatPolicy::AsString,
         reject_unsupported_tags: true,
-        // One anchor for all clusters is normal. The limits on the expanded size still stop aliases that multiply each other.
+        // Hundreds of clusters may refer to one anchor, so the ratio of aliases to anchors is not limited. The limits on the expanded size
+        // still stop aliases that multiply each other.
         budget: serde_saphyr::budget! { enforce_alias_anchor_ratio: false, max_nodes: MAX_VALUES, max_events: 2 * MAX_VALUES },
     };
 
@@ -59,7 +60,7 @@ pub(super) fn parse_yaml(text: &str) -> Result<Value, YamlError> {
     lost.map_or(Ok(value), Err)
 }
 
-/// Describes an error by its kind. Only texts that are fixed are taken from the library.
+/// Describes a YAML error by its kind. Only fixed messages of the library are used, because the others can quote a password.
 fn describe(error: &Error) -> String {
     let text = match error {
         Error::AliasError { error, .. } => return describe(error),
@@ -127,8 +128,8 @@ fn describe_syntax_error(kind: &ErrorKind) -> String {
     text.to_owned()
 }
 
-/// Finds `key:value` in lines counted from 0, for the keys that are meant; and `password=value` or `password value`. That is no
-/// key but text, often the end of the value before it.
+/// Finds a key without ": " after it: `key:value`, and for secrets also `password=value` or `password value`. YAML reads such a line as
+/// text, often as the end of the previous value. Only the `lines`, counted from 0, and the keys that `is_meant` accepts are searched.
 fn find_missing_space(text: &str, lines: Range<usize>, is_meant: impl Fn(&str) -> bool) -> Option<YamlError> {
     for (n, line) in text.lines().enumerate().take(lines.end).skip(lines.start) {
         let entry = line.trim_start_matches([' ', '-', '{']);

@@ -62,7 +62,7 @@ const CLUSTER_COUNTERS: [ClusterCounter; 6] = [
     ),
 ];
 
-/// Reads all values; of the clusters only those of `cluster`, if it is given.
+/// Copies the current values of all metrics. If `cluster` is given, the series of other clusters are left out.
 pub(super) fn collect(
     metrics: &ExporterMetrics,
     set: SeriesSet,

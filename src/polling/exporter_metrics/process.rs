@@ -81,7 +81,8 @@ impl Memory {
     }
 }
 
-/// Number of threads: a directory has two links of its own and one for each subdirectory, here one per thread.
+/// Counts the threads by the hard links of `/proc/self/task`. A directory has two links plus one for each subdirectory, and here each
+/// thread has a subdirectory.
 fn count_threads(task: &File) -> Option<u64> {
     task.metadata().ok()?.nlink().checked_sub(2).filter(|threads| *threads > 0)
 }

@@ -1,4 +1,4 @@
-//! Items of `exporter_metrics` in version 0.2.0. The exporter uses the public fields instead.
+//! Keeps the API that `exporter_metrics` had in version 0.2.0, for users of the library. The exporter itself uses the public fields.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;

@@ -1,4 +1,4 @@
-//! Reads CLIENT LIST of the owners of slots that may have paused writes, between the polls. Only numbers of clients are kept.
+//! Reads CLIENT LIST of primaries that may have paused writes, between the polls. Only the numbers of blocked clients are kept.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -19,18 +19,20 @@ use rce_cluster::model::reply::Reply;
 use rce_cluster::parse::blocked_clients::{BlockedClients, ListFailure};
 use rce_cluster::parse::{ParseCache, parse_blocked_clients, parse_replies};
 
-/// How long nothing may be written after the list. Some services block each write for milliseconds, until it is durable.
+/// Time after CLIENT LIST in which a primary must write nothing for its blocked clients to count as paused. The wait is needed because some
+/// services block each write for milliseconds, until it is durable.
 const CONFIRMATION_TIME: Duration = Duration::from_millis(250);
 
-/// Longest wait for a blocked client on a node that is likely to be paused. It ends before the next poll.
+/// Longest wait for a client to get blocked on a primary that is probably paused. With a short poll interval the wait is shorter, so that
+/// it ends before the next poll.
 const MAX_WAIT: Duration = Duration::from_secs(3);
 
-/// Lists that are read at the same time. Each can have megabytes.
+/// Maximum number of nodes that are queried for CLIENT LIST at the same time, because each reply can have megabytes.
 const MAX_LISTS: usize = 64;
 
 type ListResult = Result<BlockedClients, ListFailure>;
 
-/// Lists the blocked clients of the nodes that the last poll has named.
+/// Counts the blocked clients of the primaries on which the last poll suspects a write pause.
 #[derive(Default)]
 pub(super) struct BlockedClientReader {
     tasks: JoinSet<(NodeId, ListResult)>,
@@ -47,7 +49,8 @@ impl BlockedClientReader {
         }
     }
 
-    /// Waits for all lists and adds them. Returns whether one shows a pause that `result` does not report.
+    /// Waits for all running CLIENT LIST queries, and adds their results to the history. Returns whether one of them shows a write pause
+    /// that `result` does not report yet.
     pub(super) async fn await_new_pause(&mut self, result: &PollResult, history: &mut History) -> bool {
         let mut is_new = false;
         while let Some(Ok((id, list))) = self.tasks.join_next().await {
@@ -59,7 +62,7 @@ impl BlockedClientReader {
         is_new
     }
 
-    /// Starts to query the nodes whose lists are due.
+    /// Starts to read CLIENT LIST of the primaries on which `result` suspects a write pause.
     pub(super) fn read_suspects(&mut self, result: &PollResult, connector: &Arc<Connector>) {
         let pauses = &result.history.write_pauses;
         let longest = MAX_WAIT.min(result.interval * 3 / 5);

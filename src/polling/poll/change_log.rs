@@ -35,7 +35,8 @@ pub(super) fn log_changes(previous: Option<&ClusterView>, result: &PollResult) {
     }
 }
 
-/// Whether any node replies; `None` if none does and some were not queried.
+/// Whether any node of the cluster replies. `None` if none does, but some were not queried because the exporter has run out of file
+/// descriptors.
 fn find_cluster_state(view: &ClusterView) -> Option<bool> {
     (view.has_reply() || view.out_of_files.is_empty()).then(|| view.has_reply())
 }

@@ -8,7 +8,7 @@ use futures_util::stream::FuturesUnordered;
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
-/// A query no longer counts towards the limit once it has taken its timeout divided by this.
+/// A query stops counting towards the limit after its timeout divided by this: after 100 ms with a timeout of 2 s.
 pub const PERMIT_TIMEOUT_DIVISOR: u32 = 20;
 
 /// Limits how many futures run at the same time. Clones share the limit.
@@ -19,8 +19,8 @@ pub struct ConcurrencyLimit {
 }
 
 impl ConcurrencyLimit {
-    /// Allows `permits` at the same time. A future that takes more than a small part of `timeout` continues but no longer counts:
-    /// a query that hangs uses no CPU, and the others must not wait for its timeout.
+    /// Creates a limit of `permits` futures at the same time. A future that takes more than 1/20 of `timeout` keeps running, but frees its
+    /// permit: a query that hangs uses no CPU, and the others must not wait for its timeout.
     pub fn new(permits: usize, timeout: Duration) -> Self {
         Self { permits: Arc::new(Semaphore::new(permits)), permit_timeout: timeout / PERMIT_TIMEOUT_DIVISOR }
     }
@@ -38,7 +38,7 @@ impl ConcurrencyLimit {
         }
     }
 
-    /// Runs all of these within the limit, and returns each result as soon as it is there.
+    /// Runs all futures in `work` within the limit, and yields each result as soon as it is ready.
     pub(super) fn run_all<F: Future>(self, work: Vec<F>) -> impl Stream<Item = F::Output> {
         work.into_iter().map(|work| self.clone().run(Box::pin(work))).collect::<FuturesUnordered<_>>()
     }

@@ -46,7 +46,7 @@ struct ProbedNode {
     due_at: Instant,
     /// The result of [`hash_signs`] in the last poll.
     signs: Option<u64>,
-    /// The result of the probe that waits or runs.
+    /// Receives the result of the node's probe that is queued or running; `None` if there is no such probe.
     running: Option<Receiver<ProbeResult>>,
 }
 
@@ -67,7 +67,7 @@ impl Prober {
         for (node, snapshot) in polled.replies.iter().zip(&mut polled.snapshots) {
             let snapshot = Arc::make_mut(snapshot);
             let probe = self.collect_result(&snapshot.target, node.replies.error.is_none());
-            // A node that refuses INFO is not probed, so its last result gets old.
+            // A node that refuses INFO is not probed, so the result of its last probe is outdated and is not reported.
             let is_current = snapshot.info.is_ok() || probe == ConnectionProbe::Off;
             snapshot.connection_probe = if is_current { probe } else { ConnectionProbe::NoReply };
 
@@ -117,7 +117,8 @@ impl Prober {
                 continue;
             }
 
-            // A password that stays refused must not run `password_command` with every poll.
+            // If the node refused the password in the last probe, the password is renewed only once per slow interval. Otherwise
+            // `password_command` would run after every poll.
             let is_refused =
                 matches!(node.newest, ConnectionProbe::Failed { error: QueryError::Auth(_), .. });
             let probe = Probe {
@@ -132,7 +133,8 @@ impl Prober {
 }
 
 impl ProbedNode {
-    /// A node to which a poll has just connected. `offset` is where in the slow interval its probes are due, from 0 to 1.
+    /// Creates the state of a node to which a poll has just connected. `offset`, from 0 to 1, is the point in each slow interval at which
+    /// the node is probed.
     fn new(now: Instant, offset: f64, slow_interval: Duration) -> Self {
         let due_at = now + slow_interval.mul_f64(offset);
         Self { newest: ConnectionProbe::Succeeded(None), due_at, signs: None, running: None }
@@ -154,7 +156,8 @@ impl ProbedNode {
         };
     }
 
-    /// Returns whether a probe is due before the next poll, and then schedules the next regular one.
+    /// Returns whether the node is to be probed now: its regular probe is due before the next poll, its last probe has failed, or `signs`
+    /// has changed. A regular probe that is due is rescheduled for the next slow interval.
     fn schedule_if_due(&mut self, now: Instant, signs: u64, settings: Poll) -> bool {
         let has_new_sign = self.signs.replace(signs).is_some_and(|before| before != signs);
         let due_at = self.due_at;
@@ -181,7 +184,8 @@ fn hash_signs(node: Node<'_>, now: WallTime) -> u64 {
     hasher.finish()
 }
 
-/// Chooses PING, unless the node denies or lacks it: it would log or count an error for every probe.
+/// Chooses the command that a probe sends: PING, or CLUSTER INFO if the node denies or lacks PING. Such a node would otherwise log or count
+/// an error for every probe.
 fn choose_command(snapshot: &NodeSnapshot) -> CommandId {
     let ping = CommandId::Ping.definition().name;
     let is_refused = snapshot.denied_commands.iter().any(|denied| denied.command == ping)

@@ -23,7 +23,7 @@ impl EndpointNames {
         Self { resolver, waiting: Vec::new(), lookups: JoinSet::new() }
     }
 
-    /// Stores which names resolve, as far as there are replies.
+    /// Adds the finished lookups to `results`: for each name, whether it resolves.
     pub(super) fn collect_results(&mut self, results: &mut BTreeMap<Arc<str>, bool>) {
         while let Some(result) = self.lookups.try_join_next() {
             results.extend(result);

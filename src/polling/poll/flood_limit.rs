@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use rce_cluster::model::time::MonotonicTime;
 
-/// The most messages about one thing that are written within one `WINDOW`.
+/// Maximum number of messages about one topic that are logged within one `WINDOW`.
 const MAX_MESSAGES: u64 = 4;
 const WINDOW: Duration = Duration::from_secs(300);
 
@@ -16,7 +16,8 @@ struct TopicWindow<M> {
     held: Option<M>,
 }
 
-/// Holds back the messages beyond the limit. The last of them follows at the end of the window, so the log ends with the true state.
+/// Limits the log messages about each topic to `MAX_MESSAGES` per `WINDOW`. The last suppressed message is logged at the end of the window,
+/// so that the log ends with the current state.
 pub(super) struct FloodLimit<M>(BTreeMap<String, TopicWindow<M>>);
 
 impl<M> Default for FloodLimit<M> {

@@ -1,4 +1,5 @@
-//! Sends PING on further connections while the reply of a node is late. Only nodes that were late have such connections.
+//! Sends PING on further connections while the reply of a node is late, to tell a stalled server from a lost packet. Only nodes that were
+//! late have such connections.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,25 +16,26 @@ use rce_cluster::model::time::MonotonicTime;
 
 /// Limits the further connections of all clusters.
 static CONNECTIONS: Semaphore = Semaphore::const_new(192);
-/// Number of permits of `CONNECTIONS` that idle connections must leave free.
+/// A further connection is kept for reuse only if this many permits of `CONNECTIONS` are free, so that idle connections cannot use up the
+/// limit.
 const RESERVE: usize = 96;
 /// The most idle connections to one node. A long wait needs one for each of its three further PINGs.
 const MAX_IDLE: usize = 3;
-/// The longest stall whose end is measured.
+/// Timeout of a further PING, and so the longest stall whose end can be measured.
 const TIMEOUT: Duration = Duration::from_secs(60);
-/// Time for which a connection stays open after a short delay.
+/// Time after which an idle further connection is closed, unless its node was late within `WATCH_TIME`.
 const IDLE_TIME: Duration = Duration::from_secs(10);
-/// Time after a long delay in which the connections of a node stay open, and it gets a PING at each tick.
+/// Time for which a node is watched after a late reply: its further connections stay open, and it gets a PING at each tick.
 pub(super) const WATCH_TIME: Duration = Duration::from_secs(300);
-/// Time without further PINGs after one has failed. A server counts each connection and login that it refuses.
+/// Time for which a node gets no further PINGs after one has failed, because each refused connection or login raises its error counters.
 const PAUSE_AFTER_FAILURE: Duration = Duration::from_secs(30);
-/// Places below `maxclients` that further connections always leave free.
+/// Number of connections below `maxclients` that further connections always leave free for clients.
 const MIN_FREE_PLACES: u64 = 16;
 /// Share of `maxclients` that further connections never exceed, even if the limit `clients_ratio` is higher.
 const MAX_USED_SHARE: f64 = 0.8;
 
-/// Whether further connections could take the place of a client, or cause the finding `clients_near_limit`. The margin is wide,
-/// because the pools of clients grow during a stall, too.
+/// Whether a node is so close to `maxclients` that further connections could lock out a client, or cause the finding `clients_near_limit`.
+/// The margin is wide, because the connection pools of clients grow during a stall, too.
 pub(super) fn is_short_of_places(node: Node<'_>, clients_ratio: f64) -> bool {
     let Some(connections) = node.count_connections() else { return false };
 
@@ -83,7 +85,8 @@ impl FurtherPings {
         });
     }
 
-    /// Sends a PING if the wait for a node needs one. Returns whether other nodes should get one, too.
+    /// Sends a PING on a further connection if the node's reply is late enough. Returns whether other nodes should get a PING, too, to show
+    /// that the exporter's own network works.
     pub(super) fn send_if_due(&mut self, target: &Target, node: &SharedConnection) -> bool {
         let mut state = node.lock();
         if state.refuses_pings || state.is_short_of_places || self.failed_at.contains_key(target) {

@@ -1,5 +1,5 @@
-//! Looks up the names of the nodes that announce none, in the background between polls: by their address, and else in the SRV records of
-//! the seeds, which a headless Service of Kubernetes has.
+//! Looks up the host names of the nodes that announce none, in the background between polls. It tries a reverse lookup first, and then the
+//! SRV records of the seeds, because a headless Service of Kubernetes lists its pods there.
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
@@ -46,7 +46,7 @@ pub(super) struct HostNameReader {
     next: BTreeMap<NodeId, NextLookup>,
     /// The running lookup. There is at most one task, for all nodes that were due.
     task: JoinSet<Found>,
-    /// How long a poll waits for names; `None` if a later poll gets them.
+    /// How long a poll waits for the lookups. With `None` it does not wait, and a later poll gets the names.
     wait_limit: Option<Duration>,
 }
 
@@ -71,7 +71,8 @@ impl HostNameReader {
         }
     }
 
-    /// Looks up the nodes that are due, and adds what is found within the limit. Does nothing unless the caller waits for names.
+    /// Looks up the names of the nodes that are due, waits for up to `wait_limit`, and adds them to the history. Does nothing without a
+    /// `wait_limit`.
     pub(super) async fn await_names(&mut self, view: &ClusterView, history: &mut History) {
         let Some(limit) = self.wait_limit else { return };
         self.look_up_due(view);
@@ -127,8 +128,9 @@ fn add_names((nodes, names): Found, history: &mut History) {
     }
 }
 
-/// Looks up the names of addresses, first by reverse lookups and then in the SRV records of the seeds. The flag of an address is
-/// set if a server replies there. Once all of these addresses have names, the SRV records are skipped, because they know no more.
+/// Looks up the host names of `addresses`, first by reverse lookups and then in the SRV records of the seeds. The value in `addresses` is
+/// whether a server replies there. The SRV records are skipped once all replying servers have names, because they list only pods that are
+/// ready.
 async fn find_names(
     resolver: &Resolver,
     mut addresses: BTreeMap<IpAddr, bool>,

@@ -2,8 +2,8 @@
 //! between DBSIZE and the keys in the node's own slots, so all of these slots have to be counted: rarely, one node at a
 //! time, over a connection that is closed afterwards. The next poll includes the count.
 //!
-//! A count that stops early continues later at the same slot. The part that was counted is kept in the history, so it
-//! survives a reload. If a count finds orphaned keys, a second one follows that includes all other slots, to name theirs.
+//! A count that stops early continues later at the same slot. The part that was counted is kept in the history, so it survives a reload. If
+//! a count finds orphaned keys, a second count of all 16384 slots follows, to find out which slots hold them.
 //!
 //! A replica is counted only if the history asks for that, and then in all slots.
 
@@ -41,7 +41,7 @@ const MAX_SLOTS_PER_PIPELINE: usize = 4096;
 /// Ratio of the pause after a pipeline to the time that the server has worked on the pipeline.
 const PAUSE_FACTOR: u32 = 4;
 
-/// Migrating slots whose keys are counted on one node in one poll, at most. Each takes 0.2 µs of server time.
+/// Maximum number of migrating slots whose keys one poll counts on one node. Each takes 0.2 µs of server time.
 const MAX_MIGRATING_SLOTS: usize = 1024;
 
 /// Longest time for which one node is counted before the next.
@@ -72,7 +72,7 @@ struct RunningCount {
     _task: JoinSet<()>,
 }
 
-/// Runs the counts, and keeps their results until the next poll.
+/// Runs the key counts of one cluster, and keeps their results until the next poll.
 pub(super) struct KeyCounter {
     interval: Duration,
     connector: Arc<Connector>,
@@ -80,11 +80,11 @@ pub(super) struct KeyCounter {
     pub(super) partial: PartialKeyCounts,
     nodes: BTreeMap<Target, CountedNode>,
     to_retry: Vec<Target>,
-    /// The nodes whose counts the history needs.
+    /// The nodes for which the history has requested a key count as soon as possible. These can be replicas.
     requested: BTreeSet<NodeId>,
 }
 
-/// What the counts of one node add to its replies.
+/// The results of the key counts of one node, which the next poll adds to the node's replies.
 #[derive(Default)]
 struct CountedNode {
     complete: Option<KeyCount>,
@@ -108,9 +108,9 @@ impl KeyCounter {
         }
     }
 
-    /// Counts the primaries that are due, one after the other, until the future is dropped. It does not stop after one count, because
-    /// losses are only found in slots that were counted before. With one count per poll, the last of 500 primaries would wait for most of
-    /// an hour.
+    /// Counts the keys of the primaries that are due, one after the other, until none is due or the future is dropped. With only one count
+    /// per poll, the last of 500 primaries would wait for most of an hour, and lost keys are only detected in slots that were counted
+    /// before.
     pub(super) async fn count_due(&mut self, view: &ClusterView, schedule: &mut Schedule) {
         let due_at = now();
         loop {
@@ -121,7 +121,7 @@ impl KeyCounter {
         }
     }
 
-    /// Starts to count the primary that has been due for longest at this time, unless a count is running.
+    /// Starts the key count of the node that is most overdue at `due_at`, unless a count is running. The count stops after `max_time`.
     fn start_next(
         &mut self,
         view: &ClusterView,
@@ -160,8 +160,8 @@ impl KeyCounter {
         self.running = Some(RunningCount { target, started_at: now(), parts, _task: task });
     }
 
-    /// Has the next poll count the keys of migrating slots, except on nodes that refuse it. Drops the counts of another cluster.
-    /// Makes the counts due that the history needs.
+    /// Updates the schedule after a poll. Key counts that the history requests become due now. The next poll counts the keys of migrating
+    /// slots, except on nodes that refuse the command. If the seeds now lead to another cluster, unfinished counts are dropped.
     pub(super) fn prepare_next_poll(&mut self, result: &PollResult, schedule: &mut Schedule) {
         if result.view.is_other_cluster {
             self.running = None;
@@ -245,14 +245,15 @@ impl KeyCounter {
         }
     }
 
-    /// Makes the counts due that [`Self::add_to_replies`] has found worth another try.
+    /// Makes the key count due at once on the nodes that [`Self::add_to_replies`] has marked for a retry.
     pub(super) fn schedule_retries(&mut self, schedule: &mut Schedule) {
         for target in self.to_retry.drain(..) {
             schedule.node(&target).next_key_count = MonotonicTime::default();
         }
     }
 
-    /// Adds a part to the running count, which ends when it is complete, has failed, or has no more parts.
+    /// Adds the result of one pipeline to the running count; `None` means that its task has ended. If the count is complete, has failed or
+    /// is out of time, this ends it and schedules the node's next count.
     fn add_part(&mut self, part: Option<PartResult>, schedule: &mut Schedule) {
         let Some(RunningCount { target, started_at, .. }) = &self.running else { return };
         let node = self.nodes.entry(target.clone()).or_default();
@@ -335,7 +336,8 @@ async fn count_slots(
 
         let took = sent.elapsed();
         fastest = fastest.min(took);
-        // A larger pipeline can take a second round trip, which is no work of the server.
+        // On a distant node, up to two round trips count as network time and not as work of the server, because a large pipeline can need a
+        // second round trip.
         let network_time = if fastest >= DISTANT { fastest * 2 } else { Duration::ZERO };
         let may_grow = took < network_time.min(timeout / 4);
         size = if may_grow { size * 2 } else { size / 2 };

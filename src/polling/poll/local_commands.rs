@@ -1,5 +1,5 @@
-//! Completes printed commands with the TLS settings of the cluster. A call of the exporter always has them. `redis-cli` has them
-//! only in the user's shell: pages and notifications are read on other machines, where the exporter's files do not exist.
+//! Adds the TLS settings of the cluster to printed commands. Commands of the exporter always get them. `redis-cli` commands get them only
+//! if they are printed in the user's shell, because pages and notifications are read on machines that lack the exporter's TLS files.
 
 use super::Poller;
 use crate::config::{Cluster, Tls};
@@ -14,7 +14,7 @@ impl Poller {
     }
 }
 
-/// The options for commands that may be read on another machine.
+/// The TLS options for commands that may be read on another machine: those for the exporter, and none for `redis-cli`.
 pub(super) fn list_remote_options(cluster: &Cluster) -> TlsOptions {
     TlsOptions { redis_cli: String::new(), ..cluster.tls.as_ref().map(list_tls_options).unwrap_or_default() }
 }

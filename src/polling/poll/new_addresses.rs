@@ -1,4 +1,4 @@
-//! Finds the addresses that a poll has learned from the replies, and queries in a second round.
+//! Finds the addresses that a poll has learned from its first replies. The poll queries them in a second round.
 
 use std::collections::BTreeSet;
 
@@ -7,12 +7,12 @@ use rce_cluster::model::cluster_view::{ClusterView, find_replication_address};
 
 #[derive(Default)]
 pub(super) struct NewAddresses {
-    /// Other addresses of members that were queried since the last slow poll.
+    /// The alternative addresses of members that were already queried since the last slow poll.
     tried: BTreeSet<Target>,
 }
 
 impl NewAddresses {
-    /// Lets the other addresses of members be queried again.
+    /// Forgets which alternative addresses were tried, so that they are queried again.
     pub(super) fn start_slow_poll(&mut self) {
         self.tried.clear();
     }

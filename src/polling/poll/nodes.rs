@@ -50,7 +50,7 @@ pub(super) struct Arrived {
 /// What is kept of the replies after they were parsed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kept {
-    /// The replies to single commands, and the snapshots.
+    /// The snapshots, and the unparsed reply to each command.
     Replies,
     /// The snapshots.
     Snapshots,
@@ -87,7 +87,7 @@ impl PolledNodes {
         self.snapshots.append(&mut other.snapshots);
     }
 
-    /// Sorts the first `count` nodes by their address, which each has once.
+    /// Sorts the first `count` nodes by their address. Replies and snapshots stay in the same order, because the addresses are unique.
     fn sort(&mut self, count: usize) {
         self.replies[..count].sort_unstable_by(|a, b| a.replies.target.cmp(&b.replies.target));
         self.snapshots[..count].sort_unstable_by(|a, b| a.target.cmp(&b.target));
@@ -119,7 +119,8 @@ impl Nodes {
         self.clients.retain(|target, _| targets.contains(target));
     }
 
-    /// Records which nodes have no room for further connections. A node that does not reply keeps its last state.
+    /// Records which nodes are too close to `maxclients` for further connections. A node that does not reply keeps its last state, unless
+    /// it has refused the connection because of that limit.
     pub(super) fn update_free_places(&self, view: &ClusterView) {
         let clients_ratio = self.connector.cluster.limits.clients_ratio;
         for member in &view.members {
@@ -135,7 +136,8 @@ impl Nodes {
         }
     }
 
-    /// The nodes whose late replies are examined, with their usual response times.
+    /// Lists the nodes whose late replies the PING task examines, and updates their usual round-trip times. The list is empty if the
+    /// service charges for each request, or if PINGs and probes are both turned off.
     pub(super) fn list_pinged(&self, result: &PollResult) -> Vec<PingedNode> {
         let service = &self.connector.cluster.service;
         let history = &result.history;
@@ -162,7 +164,8 @@ impl Nodes {
         nodes
     }
 
-    /// Adds to each snapshot the PINGs up to its reply. The further PINGs for a late reply may need a moment longer.
+    /// Adds to each snapshot the number of PINGs and the late replies up to the time of the node's reply. If a late reply is not classified
+    /// yet, this waits briefly for the further PINGs.
     pub(super) async fn add_pings(&mut self, polled: &mut PolledNodes) {
         let deadline = Instant::now() + GRACE.min(self.settings.timeout / 4);
         for snapshot in polled.snapshots.iter_mut().map(Arc::make_mut) {
@@ -178,10 +181,10 @@ impl Nodes {
         }
     }
 
-    /// Queries these nodes: connected ones within the concurrency limit, the others all at the same time, because they may take
-    /// the whole timeout and must not delay the rest. `complete` adds to the replies of each node, and to those of the `unresolved` seeds.
+    /// Queries these nodes. Connected nodes are queried within the concurrency limit. All others start at once, because connecting may take
+    /// the whole timeout and must not delay the rest. `complete` is called with the replies of each node and of each `unresolved` seed.
     ///
-    /// In a large cluster, replies are parsed while they arrive: all of them together would take as much memory as everything else.
+    /// In a large cluster, replies are parsed in batches as they arrive, because keeping them all would double the memory use.
     pub(super) async fn query(
         &mut self,
         targets: &BTreeSet<Target>,
@@ -255,7 +258,7 @@ impl Nodes {
     }
 
     async fn parse_replies(&self, history: &mut History, replies: Vec<ClassifiedReplies>) -> PolledNodes {
-        // If this future is dropped early, the history loses only parsed replies, which can be parsed again.
+        // The cache is moved to the worker. If this future is dropped early, the cache is lost, and later replies are parsed in full.
         let mut cache = std::mem::take(&mut history.parse_cache);
         let previous = history.last_view.clone();
         let kept = self.kept;
@@ -267,7 +270,8 @@ impl Nodes {
         polled
     }
 
-    /// Queries the tables that are due for half of the timeout. Then the claimants of disputed slots get as much time again.
+    /// Queries the node tables that are due in a large cluster, for up to half of the timeout. The nodes whose tables contradict each other
+    /// about slots are then queried again, for up to another half.
     async fn renew_tables(
         &mut self,
         polled: &mut PolledNodes,
@@ -335,8 +339,8 @@ impl Nodes {
             schedule.record_query(&snapshot);
 
             if let (Ok(then), Ok(now)) = (&first.cluster_nodes, &snapshot.cluster_nodes) {
-                // If the earlier table of this node was known to be outdated, its changes show nothing about the tables that were
-                // read since.
+                // A change normally makes the tables of the other nodes due. It does not if this node's old table was known to be outdated,
+                // because the other tables may already show the change.
                 let last_view = history.last_view.as_deref();
                 let member = last_view.and_then(|view| view.member(now.myself));
                 if !member.is_some_and(Member::has_outdated_table) {

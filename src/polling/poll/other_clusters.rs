@@ -11,7 +11,8 @@ use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::time::MonotonicTime;
 
-/// Longest time between two polls that get all other clusters. The history forgets a cluster that it has not seen for a day.
+/// Longest time between two polls that get the node ids of all other clusters. The list must be repeated even if nothing changes, because
+/// the history forgets a cluster that it has not seen for a day.
 const COMPLETE_LIST_SECONDS: f64 = 600.0;
 
 /// The name and the node ids of some clusters.
@@ -59,8 +60,8 @@ impl OtherClusters {
             .collect()
     }
 
-    /// Lists the other clusters that the checks of a view need: those that have one of its nodes, or the primary of one. Lists all
-    /// if the nodes of any cluster have changed, because the history records which nodes each cluster has while it is separate.
+    /// Lists the other clusters that the checks of `view` need: those that contain one of its nodes, or the primary of one of its nodes. If
+    /// the nodes of any cluster have changed, it lists all clusters, so that the history knows their nodes from before a merge.
     pub(super) fn list_for_checks(
         &self,
         cluster: &str,
@@ -76,8 +77,8 @@ impl OtherClusters {
 
     /// Lists all other clusters if any node ids have changed, or the last complete list is too old.
     ///
-    /// All are also listed if `own_ids` is empty. Whether the cluster has merged is then unknown, unless there is no other
-    /// cluster.
+    /// All clusters are also listed if `own_ids` is empty. The check for merged clusters needs to know then whether other clusters exist:
+    /// if so, its result is unknown.
     fn list_all_if_due(
         &self,
         cluster: &str,

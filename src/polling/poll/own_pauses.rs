@@ -1,5 +1,5 @@
-//! Measures when the exporter itself does not run while it waits for replies: it gets no processor, is stopped, or does other work.
-//! A reply seems late by that time.
+//! Measures the pauses of the exporter itself while it waits for replies: it gets no CPU, is stopped, or does other work. Such a pause
+//! makes a reply seem late although the node was not.
 
 use std::pin::pin;
 use std::time::Duration;
@@ -7,13 +7,14 @@ use std::time::Duration;
 use crate::system_clock::now;
 use rce_cluster::model::time::OwnPause;
 
-/// Time between two looks at the clock. Most polls are over before the first.
+/// Period of the timer that detects pauses. Most polls are over before it fires for the first time.
 const TICK: Duration = Duration::from_millis(20);
 
-/// By how much a timer is late on a machine that has time to spare.
+/// Delay of the timer that is normal on an idle machine, and does not count as a pause.
 const TOLERANCE: Duration = Duration::from_millis(5);
 
-/// Runs `work`, and adds each time to `pauses` in which a timer was late. A pause may have begun as soon as the timer was set.
+/// Runs `work`, and adds to `pauses` each period in which the timer fired late. The whole period is recorded, because the pause may have
+/// begun right after the timer was set.
 pub(super) async fn record_own_pauses<T>(work: impl Future<Output = T>, pauses: &mut Vec<OwnPause>) -> T {
     let mut work = pin!(work);
     loop {

@@ -1,4 +1,4 @@
-//! Sends PING to the nodes that serve clients between the polls, to measure stalls that a poll would rarely meet.
+//! Sends PING between the polls to the nodes that serve clients, to measure stalls. Polls alone would miss most short stalls.
 //!
 //! Waking the process costs more than a PING. So all clusters send at the same ticks, and replies are read together.
 
@@ -28,12 +28,13 @@ const TICK: u64 = 230_000;
 const MAX_SPACING: usize = 7;
 /// The most nodes of a cluster that get a PING at each tick because they were late.
 const MAX_WATCHED: usize = 32;
-/// Number of nodes that get a PING while another one is late, and whose newest replies are compared with its wait.
+/// Number of other nodes with which a late node is compared. If they reply to PING meanwhile, the exporter's own network works.
 const COMPARED_NODES: usize = 6;
-/// Time after which the replies that a poll still lacks are watched. Most polls are over by then.
+/// Once a poll has taken this long, the PING task starts to examine its missing replies. Most polls are over sooner.
 const LONG_POLL: Duration = Duration::from_millis(40);
 
-/// Time after which nearby nodes have replied. Reading their replies this early is cheap, because the processor's caches are still warm.
+/// Time from sending the PINGs to the first check for replies. Nearby nodes have replied by then, and reading this early is cheap, because
+/// the processor's caches are still warm.
 const FIRST_LOOK: Duration = Duration::from_millis(1);
 
 /// If the task has run for this long without a panic, its next panic counts as the first in a row.
@@ -76,7 +77,7 @@ impl Pinger {
         ALL_NODES.fetch_sub(count(&previous), Relaxed);
     }
 
-    /// Runs the queries of a poll, and has their late replies examined.
+    /// Runs the queries of a poll. If they take longer than `LONG_POLL`, it wakes the PING task, which examines the late replies.
     pub(super) async fn watch_poll<T>(&self, queries: impl Future<Output = T>) -> T {
         let mut queries = pin!(queries);
         loop {
@@ -107,7 +108,7 @@ async fn run_with_restarts(
         let pings = AssertUnwindSafe(run(&nodes, &long_poll, &connector));
         let Err(panic) = pings.catch_unwind().await else { return };
 
-        // The open waits have lost their further PINGs, and one of these waits may have caused the panic.
+        // The open waits are dropped: their further PINGs ended with the panic, and one of the waits may have caused it.
         for node in nodes.borrow().iter() {
             node.connection.lock().wait = None;
         }
@@ -126,7 +127,8 @@ async fn run_with_restarts(
 
 /// Sends the PINGs at each tick, and looks for replies while any is missing. Never returns.
 async fn run(nodes: &watch::Receiver<Vec<PingedNode>>, long_poll: &Notify, connector: &Arc<Connector>) {
-    // Each mapped address may be a proxy of its own, which clients do not use.
+    // With an `address_map`, each node may be behind a proxy of its own. A reply from one node then shows nothing about the network path to
+    // another.
     let is_path_shared = connector.cluster.address_map.is_empty();
     let mut further = FurtherPings::new(Arc::clone(connector));
     let mut last_tick = 0;
@@ -175,7 +177,8 @@ async fn run(nodes: &watch::Receiver<Vec<PingedNode>>, long_poll: &Notify, conne
     }
 }
 
-/// Reads the replies, and sends further PINGs where one is late. Returns the time until the next look, if a reply is missing.
+/// Reads the replies that have arrived, and sends further PINGs to nodes that are late. Returns the time until the next check for replies,
+/// or `None` if no reply is missing.
 fn examine_waits(
     nodes: &[PingedNode],
     further: &mut FurtherPings,
@@ -210,7 +213,8 @@ fn examine_waits(
     Some(pause)
 }
 
-/// Gives each wait the newest round trips to other nodes. A pause of a proxy or of a link would have delayed these round trips, too.
+/// Tells each open wait about the newest replies of other nodes. If other nodes have replied during the wait, a shared proxy or link was
+/// not the cause, because it would have delayed them, too.
 fn compare_with_other_nodes(waiting: &[&PingedNode], nodes: &[PingedNode]) {
     let trips = nodes.iter().map(|node| node.connection.lock().last_round_trip);
     let newest = trips.k_largest_by_key(COMPARED_NODES, |trip| trip.sent_at).collect_vec();

@@ -51,7 +51,8 @@ impl ProblemLog {
         }
     }
 
-    /// The alerts that have become due or have ended. One without a decision stays as it was.
+    /// Returns the alerts that have become due or have ended since the last call. A due alert that is missing in `alerts` stays due, unless
+    /// `alerts` reports its check as not due for the whole cluster.
     fn find_changed_alerts(&mut self, alerts: &[Alert]) -> Vec<Alert> {
         let is_same =
             |a: &Alert, b: &Alert| (a.check, a.severity, &a.place) == (b.check, b.severity, &b.place);
@@ -222,7 +223,7 @@ fn log_event(cluster: &str, record: &LoggedEvent, suppressed: Option<u64>) {
     }
 }
 
-/// A finding about a whole large cluster can have all its nodes as its subject.
+/// Describes the subject of a finding with at most `MAX_NODES` nodes, because a finding can name all nodes of a large cluster.
 fn describe_subject(subject: &Subject) -> String {
     let mut shortened = subject.clone();
     shortened.nodes.truncate(MAX_NODES);

@@ -1,5 +1,5 @@
-//! Reads CLIENT LIST of nodes that redirect clients. The reply has a connection of its own and is in no snapshot: so names of
-//! clients reach neither captures nor logs, and a missing permission has no other effect.
+//! Reads CLIENT LIST of nodes that redirect clients. The command is sent on a separate connection, and its reply is in no snapshot. So
+//! names of clients reach neither captures nor logs, and a missing permission does not affect the polls.
 
 use std::sync::Arc;
 
@@ -20,13 +20,14 @@ use rce_diagnosis::checks::{ExtraQuery, Note};
 use rce_trackers::counter_rates::Counter;
 use rce_trackers::failover::{ClientListResult, MIN_REDIRECTS};
 
-/// Connections above which a node is not queried: the command blocks it for longer with each of them.
+/// A node with more clients than this is not sent CLIENT LIST, because the command would block it for too long.
 const MAX_CLIENTS: u64 = 10_000;
 
 /// Number of replicas whose clients `check` lists.
 const MAX_NOTES: usize = 3;
 
-/// Queries previous primaries between the polls, once per failover.
+/// Reads CLIENT LIST of the old primary after a failover, to find the clients that still use it. It runs between the polls, once per
+/// failover.
 #[derive(Default)]
 pub(super) struct ClientListReader {
     tasks: JoinSet<(NodeId, ClientListResult)>,
@@ -60,7 +61,7 @@ impl ClientListReader {
     }
 }
 
-/// Names the clients of the replicas that redirect most.
+/// Reads CLIENT LIST of the replicas that send the most MOVED replies. Returns a note for each that names the redirected clients.
 pub(super) async fn note_clients(result: &PollResult, connector: &Arc<Connector>) -> Vec<Note> {
     let mut replicas = Vec::new();
     for (member, rates) in result.view.members.iter().zip(&result.history.counter_rates) {

@@ -85,8 +85,9 @@ impl Seeds {
 
     /// Prepares a poll. Returns the seed addresses to query, and failed replies for names that could not be resolved.
     ///
-    /// Slow polls, and all while no node is reachable, query every seed and start to resolve the names again; others query only new
-    /// addresses. Waits only before the first poll of a cluster without history: until one name has an address, for at most `limit`.
+    /// A slow poll, and any poll while no node is reachable, queries every seed and starts to resolve the names again. Other polls query
+    /// only new addresses. Only the first poll of a cluster without history waits for DNS: until one name has an address, for at most
+    /// `limit`.
     pub(super) async fn refresh(
         &mut self,
         slow: bool,
@@ -169,7 +170,8 @@ impl Seeds {
         let seed = &mut self.seeds[index];
         seed.failure = None;
         match found {
-            // The name of a headless Service leads to only one of its pods, and no node lists a pod that has come back empty.
+            // The name of a headless Service connects to only one of its pods. So the address of each pod is queried, too, because a pod
+            // that has restarted without its data is in no node table.
             Ok(found) if self.connects_by_name && seed.seed.is_service() && found.len() > 1 => {
                 seed.targets = found.into_iter().map(tcp_target).chain([seed.seed.clone()]).collect();
             }

@@ -1,4 +1,4 @@
-//! What commands such as `check` need of a poller, because they cannot wait for the work between polls.
+//! Methods of the poller for short-lived commands such as `check`, which cannot wait for the background work between polls.
 
 use std::time::Duration;
 
@@ -25,8 +25,8 @@ impl Poller {
         slot_statistics::read_primaries(view, &self.nodes.connector).await
     }
 
-    /// Polls a last time, and adds notes that name the clients which replicas redirect. For callers that run too briefly to observe
-    /// a failover. If the clients of a node then show a pause of writes, or its slow log has entries, one more poll reports that.
+    /// Polls a last time, and adds notes that name the clients which replicas redirect. It is for callers that run too briefly to observe a
+    /// failover. If the background queries after that poll find a write pause or slow log entries, it polls once more to report them.
     pub async fn poll_and_name_clients(&mut self) -> PollResult {
         let mut result = self.poll().await;
         let is_paused = self.blocked_client_reader.await_new_pause(&result, &mut self.history).await;

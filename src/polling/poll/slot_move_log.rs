@@ -10,7 +10,7 @@ use rce_cluster::model::time::MonotonicTime;
 
 /// Seconds without a change after which the sum of a node's changes is logged.
 const QUIET_SECONDS: f64 = 30.0;
-/// The most seconds for which the sum is held back while the changes go on.
+/// Seconds after which the sum of a node's changes is logged even if its slots are still changing.
 const MAX_SECONDS: f64 = 1800.0;
 
 #[derive(Debug, PartialEq, Eq)]

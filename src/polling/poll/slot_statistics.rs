@@ -1,5 +1,5 @@
-//! Reads CLUSTER SLOT-STATS of all slots, which takes some milliseconds of server time: for plans of slot moves, and to find the
-//! hot slots of a node while a check reports its load. That runs between the polls; the next poll includes the result.
+//! Reads CLUSTER SLOT-STATS of all slots, which takes some milliseconds of server time. The statistics are used to plan slot moves, and to
+//! find the hot slots of a node while a check reports its load. Hot slots are read between the polls, and the next poll includes them.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -80,7 +80,8 @@ fn find_busy_nodes(result: &PollResult) -> Vec<Target> {
     members.filter_map(|member| member.target.clone()).collect()
 }
 
-/// Reads the statistics of a node twice. Empty if it has none or does not reply: other checks report that.
+/// Finds the hot slots of a node by comparing two readings of its slot statistics. The list is empty if the node has no statistics or does
+/// not reply.
 async fn read_hot_slots(mut client: NodeClient) -> (Target, Vec<HotSlot>) {
     let started = Instant::now();
     let mut hot = Vec::new();

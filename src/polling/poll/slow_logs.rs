@@ -33,12 +33,12 @@ const MAX_LOGS: usize = 64;
 /// Reads the slow logs that the last poll has asked for.
 #[derive(Default)]
 pub(super) struct SlowLogReader {
-    /// Whether the caller polls only a few times, and so has no use for a counter.
+    /// Whether the caller polls only a few times. It then has no use for the counter of slow commands, so no refusal is risked for it.
     pub(super) is_single_run: bool,
     tasks: JoinSet<(NodeId, SlowLog)>,
-    /// The nodes whose logs are due on the connection of the polls.
+    /// The nodes whose slow logs are due, and must be read on the connection of the polls.
     queued: BTreeMap<Target, Member>,
-    /// When each node has last refused the command.
+    /// When each node last refused SLOWLOG GET.
     refused_at: BTreeMap<NodeId, MonotonicTime>,
 }
 
@@ -50,7 +50,7 @@ impl SlowLogReader {
         }
     }
 
-    /// Waits for all logs and adds them. Returns whether any has entries.
+    /// Waits for the slow logs that are being read, and adds them to the history. Returns whether any of them has entries.
     pub(super) async fn await_entries(&mut self, history: &mut History) -> bool {
         let mut has_entries = false;
         while let Some(Ok((id, log))) = self.tasks.join_next().await {
@@ -87,8 +87,8 @@ impl SlowLogReader {
         }
     }
 
-    /// Reads the due logs that get no connection of their own, and returns within the `time_left` until the next poll. With less
-    /// than half of the timeout left, it reads none.
+    /// Reads the queued slow logs on the connections of the polls, and returns within the `time_left` until the next poll. If less than
+    /// half of the timeout is left, it reads none.
     pub(super) async fn read_on_poll_connections(&mut self, nodes: &mut Nodes, time_left: Duration) {
         let mut queued = std::mem::take(&mut self.queued);
         if time_left < nodes.connector.timeout / 2 {
@@ -109,8 +109,9 @@ impl SlowLogReader {
         }
     }
 
-    /// The nodes whose logs are read after this poll. A node logs each refusal. So while nothing shows that the command is allowed,
-    /// only one node of the cluster per hour is tried for the counter, and none in a single run.
+    /// Chooses the nodes whose slow logs are read after this poll: to explain a stall or a high load, or to count new entries. A node logs
+    /// each refused command. So until SLOWLOG GET is known to be allowed, counting is tried on only one node per hour, and never in a
+    /// single run.
     fn list_due<'a>(&self, result: &'a PollResult, has_own_user: bool) -> Vec<&'a Member> {
         let loads = &result.history.loads;
         let is_recent = |at: &MonotonicTime| result.view.polled_at < at.plus(RETRY_AFTER_REFUSAL);
@@ -123,7 +124,7 @@ impl SlowLogReader {
                 continue;
             }
 
-            // If the user `default` has one right of administrators, it probably has the others, too.
+            // If the user `default` may run ACL USERS, it is probably an administrator and may run SLOWLOG GET, too.
             let is_administrator =
                 !has_own_user && member.snapshot.as_ref().is_some_and(|it| it.user_names.is_ok());
             let is_allowed = is_allowed_somewhere || is_administrator;

@@ -1,7 +1,7 @@
 //! Sends the requests for watched keys. They begin at the end of each poll, when the owners of the keys are known.
 //!
-//! They have connections of their own, so that their failures are no failures of a node. The poll waits for them only for a moment, and
-//! not at all for a node whose last reads have failed. Later replies become part of the next poll.
+//! The requests use separate connections, so that a failed read does not make the node count as down. The poll waits for them for at most
+//! half of the timeout, and not at all for a node whose last reads have failed. Later replies become part of the next poll.
 
 use std::collections::BTreeMap;
 use std::panic::resume_unwind;
@@ -35,7 +35,7 @@ pub(super) struct KeyReader {
     plan: ReadPlan,
     settings: Poll,
     connector: Arc<Connector>,
-    /// The clients that have no request.
+    /// The idle connections for reading watched keys, by node. While a request runs, its task owns the connection.
     clients: BTreeMap<NodeId, NodeClient>,
     tasks: JoinSet<FinishedRequest>,
     /// No request starts later than this, so that the reads end before the next poll.
@@ -68,7 +68,7 @@ impl KeyReader {
         self.plan.has_keys()
     }
 
-    /// Starts to read all keys, and returns what is known of them after the wait.
+    /// Starts to read all watched keys, and waits as long as `wait` allows. Returns what is known of each key by then.
     pub(super) async fn read_keys(
         &mut self,
         view: &ClusterView,
@@ -76,7 +76,7 @@ impl KeyReader {
         is_slow_poll: bool,
         wait: KeyWait,
     ) -> Vec<WatchedKey> {
-        // This ends the requests of the previous poll.
+        // Replacing the set aborts the requests of the previous poll that still run.
         self.tasks = JoinSet::new();
         self.clients.retain(|id, _| view.member(*id).is_some_and(Member::is_primary));
         self.plan.start_poll(view, is_slow_poll);
@@ -117,7 +117,7 @@ impl KeyReader {
         }
     }
 
-    /// Sends the next request to each node that has none.
+    /// Starts the next request for watched keys on each node that has no running request.
     fn start_requests(&mut self, view: &ClusterView) {
         if Instant::now() > self.latest_start {
             return;
@@ -163,7 +163,8 @@ impl KeyReader {
     }
 }
 
-/// The present time by the clock of a server. The ids of its streams come from that clock, and scores are compared with it.
+/// Estimates the current time by the clock of a server. Ages are computed with it, because the ids of stream entries come from that clock,
+/// and the scores of schedules are compared with it.
 fn estimate_server_time(view: &ClusterView, node: NodeId) -> WallTime {
     let Some(snapshot) = view.member(node).and_then(|member| member.snapshot.as_deref()) else {
         return wall_clock().to_wall_time(now());

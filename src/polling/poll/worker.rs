@@ -1,6 +1,7 @@
 //! The thread on which a large cluster is parsed, joined and checked, so that scrapes are not delayed.
 //!
-//! It is always the same thread. The allocator keeps memory for each thread, so changing ones would each keep that of a whole poll.
+//! A cluster always uses the same thread. The allocator keeps free memory for each thread, so with changing threads each of them would keep
+//! the memory of a whole poll.
 
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::OnceLock;
@@ -11,7 +12,7 @@ use std::thread::Builder;
 
 use tokio::sync::oneshot;
 
-/// Work about more nodes than this runs on the thread. Work about fewer nodes takes only a millisecond or two.
+/// Up to this number of nodes, work runs in the caller and not on the worker thread, because it takes only a millisecond or two.
 pub(super) const MAX_NODES_INLINE: usize = 50;
 
 type Job = Box<dyn FnOnce() + Send>;
@@ -37,7 +38,7 @@ impl Worker {
         }
         let (sender, result) = oneshot::channel();
         let job: Job = Box::new(move || drop(sender.send(catch_unwind(AssertUnwindSafe(work)))));
-        // The system has refused another thread.
+        // Sending fails if the thread could not be started. The job then runs here.
         if let Err(SendError(job)) = self.0.get_or_init(choose_thread).send(job) {
             job();
         }

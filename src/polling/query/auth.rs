@@ -31,7 +31,7 @@ impl Login {
         settings.set_password(self.password.expose_secret())
     }
 
-    /// Whether the password has line ends behind it.
+    /// Whether the password ends in a line break.
     pub(super) fn has_line_ends(&self) -> bool {
         trim_line(self.password.expose_secret()) != self.password.expose_secret()
     }
@@ -46,9 +46,9 @@ impl Login {
     }
 }
 
-/// The logins to try, with user name and password as they are now: none without a password, and two if it has line ends behind it.
-/// Those are usually an accident, but a server that reads the same Kubernetes Secret has them too. `printed` is the output of the
-/// password command.
+/// Reads the current user name and password, and lists the logins to try: none without a password, and usually one. A password that ends in
+/// a line break is tried without it and then with it. The line break is usually an accident, but a server that reads the same Kubernetes
+/// Secret expects it. `printed` is the output of the password command.
 pub(super) fn list_logins(
     credentials: &Credentials,
     printed: Option<SecretString>,

@@ -31,8 +31,7 @@ use rce_cluster::model::address::{Address, Target};
 use rce_cluster::model::errors::{ClassifiedError, ErrorCause, QueryError};
 use rce_cluster::model::node_snapshot::CertificateExpiry;
 
-/// An idle connection sends a keepalive probe after this long, so that a firewall neither forgets it nor leaves a dead one
-/// open.
+/// An idle connection sends a TCP keepalive after this long, so that firewalls do not drop it, and a dead connection is detected.
 const KEEPALIVE: Duration = Duration::from_secs(30);
 
 /// Connects to the nodes of one cluster: holds what all their clients share.
@@ -50,7 +49,7 @@ pub struct Connector {
     pub(super) password_command: Option<PasswordCommand>,
     /// Whether any node has replied so far.
     pub(super) has_reply: AtomicBool,
-    /// Whether the servers take the line ends behind the password as a part of it.
+    /// Whether the last accepted password included its trailing line break.
     keeps_line_ends: AtomicBool,
     pub(crate) totals: ConnectionTotals,
 }
@@ -81,8 +80,8 @@ impl Connector {
         !self.cluster.service.skips_probes
     }
 
-    /// The logins to try, first that with the form of the password that was accepted last. `printed` is the output of the password
-    /// command.
+    /// Lists the logins to try. If the password ends in a line break, the form that was last accepted, with or without it, comes first.
+    /// `printed` is the output of the password command.
     pub(super) fn list_logins(&self, printed: Option<SecretString>) -> Result<Vec<Login>, ClassifiedError> {
         let mut logins = list_logins(&self.cluster.credentials, printed)
             .map_err(|error| error.with_cause(ErrorCause::UnreadableSecret))?;
@@ -92,7 +91,7 @@ impl Connector {
         Ok(logins)
     }
 
-    /// Makes later connections begin with the form of the password in this login.
+    /// Remembers whether this accepted login has a line break after its password, so that later connections try the same form first.
     pub(super) fn prefer_login(&self, login: &Login) {
         self.keeps_line_ends.store(login.has_line_ends(), Relaxed);
     }
@@ -121,7 +120,8 @@ impl Connector {
         if self.fallback.is_plain() { None } else { self.tls.as_ref() }
     }
 
-    /// Uses TLS again if a plain connection has failed with this cause because the server speaks TLS.
+    /// Ends the fallback to plain text if a plain connection has failed with `cause`, and a test handshake shows that the server speaks
+    /// TLS.
     pub(super) async fn review_fallback(
         &self,
         cause: ErrorCause,
@@ -137,14 +137,14 @@ impl Connector {
         }
     }
 
-    /// Whether a target may be a seed with a wrong port or scheme: nothing has replied yet. A host name stands for addresses, so
-    /// only ports are compared.
+    /// Whether a target may be a seed with a wrong port or scheme: no node has replied yet, and a seed has the same port. Hosts are not
+    /// compared, because the target may be an address to which the seed's name resolves.
     pub(super) fn may_be_wrong_seed(&self, target: &Target) -> bool {
         let mut seeds = self.cluster.seeds.iter();
         !self.has_reply.load(Relaxed) && seeds.any(|seed| matches!((seed, target), (Target::Tcp(seed), Target::Tcp(own)) if seed.port == own.port))
     }
 
-    /// Finds out what listens at a seed that closes connections without replying.
+    /// Tests whether a seed that closes connections without replying is a proxy or a TLS port. If so, returns an error that says this.
     pub(super) async fn identify_seed(
         &self,
         target: &Target,
@@ -227,7 +227,8 @@ impl Connector {
         let target = Target::Tcp(address.clone());
         let may_be_plain = is_ambiguous || self.may_be_wrong_seed(&target);
 
-        // On a plain port a server waits for the end of a line, and cannot be told from one that hangs.
+        // A plain port does not reply to a TLS handshake, because the server waits for the end of a line. That looks like a server that
+        // hangs, so after half of the time a plain PING is tried, too.
         let test_late = async {
             tokio::time::sleep(deadline.remaining() / 2).await;
             probe_plain_port(addresses, deadline).await
@@ -265,7 +266,8 @@ impl Connector {
         Ok(without_tls(connect_any(addresses, deadline).await?))
     }
 
-    /// Resolves the host name and connects. If it cannot be resolved, half of the time is left to try the known addresses.
+    /// Resolves the host name and connects. If the lookup fails, the `known` addresses of an earlier lookup are used. If there are any, the
+    /// lookup gets only half of the remaining time.
     async fn connect_tcp(
         &self,
         address: &Address,
@@ -319,7 +321,7 @@ async fn connect_any(addresses: &[SocketAddr], deadline: Deadline) -> Result<Tcp
                     return Err(out_of_files);
                 }
                 errors.push(format!("{address}: {error}"));
-                // Other addresses of a host are often unreachable, such as those of IPv6.
+                // A refused connection stays the cause. The other addresses of a host, such as those of IPv6, are often just unreachable.
                 if cause != ErrorCause::ConnectionRefused {
                     cause = ErrorCause::from_io_error(&error);
                 }

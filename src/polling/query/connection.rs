@@ -35,8 +35,8 @@ const UNBOUNDED_REPLIES: [CommandId; 5] = [
     CommandId::AclUsers,
 ];
 
-/// An open connection. It is only read while a request waits for its replies, so what a node sends without a request fills
-/// the socket and none of our memory.
+/// An open connection to a node. It is only read while a reply is expected. So bytes that a node sends without a request stay in the
+/// socket, and use none of the exporter's memory.
 pub(super) struct Connection {
     stream: Box<dyn ByteStream>,
     /// The commands that begin the next request: AUTH and CLIENT SETNAME on a new connection, and none afterwards.
@@ -48,7 +48,7 @@ pub(super) struct Connection {
     pub(super) last_replies: LastReplies,
     /// Whether requests leave out the optional commands whose replies can have any length.
     pub(super) skips_unbounded_replies: bool,
-    /// The server takes one name in a CONFIG GET, as Redis 6.2 does.
+    /// Whether the server accepts only one name per CONFIG GET, as Redis 6.2 does.
     has_single_settings: bool,
     /// When the certificates of the TLS handshake expire.
     pub(super) certificate_expiry: CertificateExpiry,
@@ -122,8 +122,8 @@ impl Connection {
         }
     }
 
-    /// Tries to read a byte, and returns whether the connection can take another request. It cannot if there is anything to
-    /// read: the end of the connection, or bytes that no command requested and that would be taken for the next reply. Nor if a
+    /// Returns whether the connection can take another request, by trying to read a byte. It cannot if the server has closed it, or has
+    /// sent unrequested bytes that would be taken for the next reply. A connection older than `CERTIFICATE_CHECK` is also given up if a
     /// certificate expires within `certificate_seconds`.
     pub(super) fn probe_for_reuse(&mut self, certificate_seconds: f64) -> bool {
         !self.is_broken
@@ -131,9 +131,9 @@ impl Connection {
             && !self.needs_certificate_check(Instant::now(), system_clock::wall_time(), certificate_seconds)
     }
 
-    /// Whether a certificate expires within `seconds`, and may have been renewed since the handshake. A server presents a new certificate
-    /// only to new connections. With an expired certificate the connection is kept for as long as it lasts: a new connection would be
-    /// refused, and the node could no longer be queried.
+    /// Whether to reconnect in order to see a renewed certificate, which a server presents only to new connections. That is the case if the
+    /// connection is older than `CERTIFICATE_CHECK` and a certificate expires within `seconds`. Once a certificate has expired, the
+    /// connection is kept, because a new one would be refused.
     fn needs_certificate_check(&self, now: Instant, wall: WallTime, seconds: f64) -> bool {
         let ends = [self.certificate_expiry.server, self.certificate_expiry.exporter].into_iter().flatten();
         let remaining = ends.map(|end| end.seconds_since(wall)).reduce(f64::min);
@@ -141,7 +141,7 @@ impl Connection {
             && remaining.is_some_and(|remaining| (0.0..seconds).contains(&remaining))
     }
 
-    /// Sends PING without waiting, and returns whether it has done so.
+    /// Sends PING without waiting for the reply. Returns whether the PING was sent.
     pub(super) fn send_ping(&mut self) -> bool {
         if self.is_broken || self.ping != PingState::Ready {
             return false;

@@ -1,4 +1,4 @@
-//! Explains why a connection was lost, by what was read from it.
+//! Explains why a connection was lost, from the bytes and the error that were read from it.
 
 use std::io;
 
@@ -10,8 +10,8 @@ use rce_cluster::model::errors::{ClassifiedError, ErrorCause, QueryError};
 use rce_cluster::model::plural::{format_count, format_count_with};
 use rce_cluster::model::reply::Reply;
 
-/// Explains why a connection was lost. `has_password` is set if the request held a password, which must not get into a log by way of a
-/// server that repeats its input.
+/// Explains why a connection was lost. `has_password` is set if the request held a password. Received bytes that repeat the AUTH command
+/// are then not quoted, so that the password stays out of the log.
 pub(super) fn disconnect_reason(received: &Received, has_password: bool) -> ClassifiedError {
     if let Some(limit) = received.exceeded_limit {
         return QueryError::TooLarge { limit_bytes: limit as u64 }.into();
@@ -63,7 +63,8 @@ fn reason_by_first_bytes(bytes: &[u8], has_password: bool) -> Option<ClassifiedE
 }
 
 /// Classifies the error that a server has sent before it closed the connection. A server does that if it has too many clients, or is in
-/// protected mode. A server that requires a password closes when its errors exceed what it sends to unauthenticated clients (1 KiB).
+/// protected mode. A server that requires a password also closes the connection once its errors exceed 1 KiB, its limit for clients that
+/// have not logged in.
 fn refusal(line: &[u8]) -> Option<ClassifiedError> {
     let line = String::from_utf8_lossy(line.get(1..)?);
     // Only the first bytes are kept, so a further sentence may be cut off.

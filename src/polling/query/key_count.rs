@@ -9,9 +9,9 @@ use rce_cluster::model::reply::Reply;
 /// Why keys could not be counted.
 #[derive(Clone, Debug)]
 pub struct KeyCountError {
-    /// The error.
+    /// Why the count failed.
     pub error: QueryError,
-    /// The replies with which the server refused the commands, for want of a right or of the command: it would refuse them
+    /// The error replies to commands that the user may not run, or that the server does not have. The server would refuse these commands
     /// again.
     pub refusals: Vec<CommandReply>,
 }

@@ -1,4 +1,4 @@
-//! The last reply to each command on one connection. It stands in for a new one until the command is sent again.
+//! Keeps the last reply to each command on one connection. Polls that do not send a command reuse its last reply.
 
 use crate::schedule::RETRY_AFTER_REFUSAL;
 use rce_cluster::commands::{COMMANDS, CommandId, CommandReply, Frequency, Need};
@@ -37,7 +37,7 @@ impl LastReplies {
         id.definition().need == Need::Optional && self.get(id).is_some_and(is_denial)
     }
 
-    /// Makes the commands due again that were denied long enough ago, except ACL USERS: see [`super::refused_users`].
+    /// Makes the commands due again that were denied more than `RETRY_AFTER_REFUSAL` ago, except ACL USERS: see [`super::refused_users`].
     pub(super) fn expire_denials(&mut self, now: MonotonicTime) {
         self.remove_denials(|denial| {
             denial.command != CommandId::AclUsers && denial.sent_at.plus(RETRY_AFTER_REFUSAL) <= now
@@ -59,7 +59,8 @@ impl LastReplies {
         }
     }
 
-    /// Records new replies, and returns them with the older ones that are still valid, in the order of the table.
+    /// Records the replies of a poll. Returns them together with the kept replies to commands that this poll did not send, in the order of
+    /// `COMMANDS`.
     pub(super) fn record(&mut self, mut replies: Vec<CommandReply>) -> Vec<CommandReply> {
         let has_new_permission =
             replies.iter().any(|new| self.get(new.command).is_some_and(is_denial) && !is_denial(&new.reply));
@@ -85,8 +86,8 @@ fn is_denial(reply: &Reply) -> bool {
     matches!(reply, Reply::Error { code, .. } if code == "NOPERM")
 }
 
-/// Whether a reply is needed after this poll. That holds for any error, and for the reply to a slow command unless its parsed form is kept.
-/// With thousands of nodes, the other replies would take many megabytes.
+/// Whether a reply is kept for later polls. Errors are kept, and so are the replies to commands that not every poll sends, unless their
+/// parsed form is kept. With thousands of nodes, the other replies would take many megabytes.
 fn is_kept(reply: &CommandReply) -> bool {
     let is_slow = reply.command.definition().frequency != Frequency::EveryPoll
         && !CommandId::KEPT_PARSED.contains(&reply.command);

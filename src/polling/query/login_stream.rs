@@ -29,7 +29,7 @@ impl Connector {
         }
     }
 
-    /// The commands AUTH to try, one after the other; none without a password.
+    /// Lists the AUTH commands to try, one after the other. The list is empty without a password.
     #[doc(hidden)]
     pub async fn list_login_commands(&self) -> Result<Vec<redis::Cmd>, QueryError> {
         let printed = match &self.password_command {

@@ -31,7 +31,7 @@ use rce_cluster::parse::parse_slot_stats;
 /// Slots in one request for statistics.
 const SLOTS_PER_REQUEST: u16 = 2048;
 
-/// Time for which a node is not queried for long optional replies after they have made its query fail.
+/// Time for which the optional commands with long replies are not sent to a node, after its replies were too long for a query.
 const LONG_REPLIES_PAUSE: Duration = Duration::from_secs(600);
 
 type QueryResult = Result<Responses, QueryFailure>;
@@ -41,7 +41,7 @@ pub struct NodeClient {
     target: Target,
     connector: Arc<Connector>,
     pub(crate) idle: SharedConnection,
-    /// The number of PINGs up to the last poll.
+    /// Number of PINGs that were sent between the polls, as of the last poll.
     pub(crate) sent_pings: u64,
     /// Set while the last attempt to connect failed.
     backoff: Option<Backoff>,
@@ -87,7 +87,7 @@ impl NodeClient {
         self.commands
     }
 
-    /// Adds a slow command to the next query, unless the node has refused it.
+    /// Makes the next query send a command that is otherwise left to slow polls. Does nothing if the node's last reply to it was an error.
     pub(crate) fn make_due(&mut self, id: CommandId) {
         if let Some(connection) = &mut self.idle.lock().connection
             && !matches!(connection.last_replies.get(id), Some(Reply::Error { .. }))
@@ -197,7 +197,7 @@ impl NodeClient {
         }
 
         self.report_probe_commands();
-        // The waits are dropped here, because no poll collects them from this client.
+        // The records of late replies are dropped here. No poll collects them from this client, so they would pile up.
         self.idle.lock().take_waits(system_clock::now());
         Ok(result.map_err(|failure| failure.reason.error)?.key_replies)
     }
@@ -231,7 +231,7 @@ impl NodeClient {
         self.send_within(commands, self.connector.timeout).await
     }
 
-    /// Sends a request over the open connection or a new one. A failure has no effect on later polls.
+    /// Sends a request over the open connection or a new one. A failure starts no backoff, so it does not delay later polls.
     async fn send_within(&mut self, commands: Commands<'_>, timeout: Duration) -> QueryResult {
         let deadline = Deadline::after(Instant::now(), timeout);
         match self.send_over_open_connection(commands, deadline).await {
@@ -241,7 +241,8 @@ impl NodeClient {
         }
     }
 
-    /// Sends a request that decides whether the node is up. Only its failures on a new connection start a pause.
+    /// Sends a request of a poll, whose result decides whether the node is up. A failure on a new connection starts a backoff. If the
+    /// replies are too long, the request is repeated without the optional commands that have long replies.
     async fn send_for_poll(&mut self, commands: Commands<'_>) -> QueryResult {
         let started = Instant::now();
         let deadline = Deadline::after(started, self.connector.timeout);
@@ -266,7 +267,8 @@ impl NodeClient {
         result
     }
 
-    /// Repeats a request without the optional commands that can have long replies. If that succeeds, they get a pause.
+    /// Repeats a request without the optional commands that can have long replies. If that succeeds, these commands are left out for
+    /// `LONG_REPLIES_PAUSE`.
     async fn send_without_long_replies(&mut self, commands: Commands<'_>, deadline: Deadline) -> QueryResult {
         self.long_replies_paused_until = Some(Instant::now() + LONG_REPLIES_PAUSE);
         let result = self.connect_and_send(commands, deadline).await;
@@ -282,7 +284,7 @@ impl NodeClient {
         commands: Commands<'_>,
         deadline: Deadline,
     ) -> Option<QueryResult> {
-        // Probes see a new certificate without giving up the old connection.
+        // With probes, the connection is never replaced to see a renewed certificate, because the probes see it.
         let certificate_seconds = if self.connector.has_probes() {
             0.0
         } else {
@@ -313,7 +315,8 @@ impl NodeClient {
         }
     }
 
-    /// Sends a request over a new connection, with the form of the password that was accepted last, else with the other.
+    /// Sends a request over a new connection. If the login is refused and the password ends in a line break, it tries the other form of the
+    /// password, with or without the line break.
     async fn try_logins(
         &mut self,
         printed_password: Option<SecretString>,
@@ -398,8 +401,8 @@ impl NodeClient {
         has_replied
     }
 
-    /// Sends a request, and keeps the connection if all replies came. If this future is dropped, so is the connection, and no late
-    /// reply can be taken for that to a later command.
+    /// Sends a request, and keeps the connection if all replies came. If this future is dropped, the connection is closed, so that a late
+    /// reply cannot be mistaken for the reply to a later command.
     async fn send_over(
         &mut self,
         mut connection: Box<Connection>,
@@ -417,7 +420,7 @@ impl NodeClient {
 
         let (replies, timing) = result?;
         self.commands += replies.len() as u64;
-        // The errors for watched keys are taken out of the counters themselves.
+        // Denied reads of watched keys are not counted here, because `OwnReadCounter` already subtracts them from the node's counters.
         self.connector.totals.count_denials(&self.target, request.skip_key_replies(&replies));
         if matches!(commands, Commands::Keys(_))
             && let Some(refusal @ Reply::Error { .. }) = request.find_marker_reply(&replies)
@@ -431,7 +434,8 @@ impl NodeClient {
     }
 }
 
-/// Errors in the place of those paused commands whose last result would otherwise count as current.
+/// Makes up error replies for CLUSTER LINKS and ACL USERS while these commands are left out for their long replies. Otherwise their last
+/// results would count as current.
 fn list_skipped_replies(timing: Timing) -> [CommandReply; 2] {
     let error = Reply::Error {
         code: "ERR".to_owned(),

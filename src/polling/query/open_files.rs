@@ -50,8 +50,8 @@ pub(super) fn classify_out_of_files(error: &io::Error) -> Option<ClassifiedError
     Some(QueryError::Connect(text).with_cause(ErrorCause::OutOfFiles))
 }
 
-/// The error to report instead of one with this cause, if no descriptor is free. Name lookups, passwords and TLS files need
-/// descriptors, too, and their errors do not keep the reason.
+/// Returns the error "out of files" if no file descriptor is free and that can explain `cause`. Name lookups, password files and TLS files
+/// need descriptors, too, but their errors do not show that none was free.
 pub(crate) fn find_hidden_lack_of_files(cause: ErrorCause) -> Option<ClassifiedError> {
     if !matches!(
         cause,

@@ -1,8 +1,8 @@
 //! Decides whether a late reply was held up by the node or by the network.
 //!
 //! While the reply is missing, PINGs go out on further connections, one after the other. A blocked server replies to all of them at the
-//! same instant. TCP repeats a lost packet after a fixed time, so those replies come one after the other. A single further connection is
-//! not enough: with 5 % loss, both would lose a packet every half minute.
+//! same instant. Lost packets are retransmitted after a fixed time each, so their replies come one after the other. A single further
+//! connection is not enough: with 5 % loss, both connections would lose a packet every half minute.
 
 use std::time::Duration;
 
@@ -11,20 +11,21 @@ use itertools::Itertools;
 use rce_cluster::model::node_snapshot::pings::{Scope, Wait};
 use rce_cluster::model::time::MonotonicTime;
 
-/// Time between two looks for a late reply.
+/// Time between two checks whether a late reply has arrived.
 pub(crate) const LOOK_INTERVAL: Duration = Duration::from_millis(10);
-/// The time before each further PING. The kernel rounds long timers, so after seconds it can repeat the first two together.
+/// The delay before each further PING, counted from the previous request. The third PING is sent much later, because the kernel rounds long
+/// timers: after some seconds, it can retransmit the first two at the same instant.
 const DELAYS: [Duration; 3] =
     [Duration::from_millis(60), Duration::from_millis(60), Duration::from_millis(1300)];
 /// Number of further PINGs that go out early in a wait. The last one follows after more than a second.
 const EARLY_PINGS: usize = 2;
-/// A long wait is looked at in steps of its length divided by this: every 50 ms after 10 s.
+/// In a long wait, the time between two checks for the reply is the delay so far divided by this: 50 ms after 10 s.
 const LOOKS_PER_DELAY: u32 = 200;
 /// Factor by which a prompt reply may exceed the usual time of a round trip.
 const PATH_TOLERANCE: f64 = 1.1;
-/// The longest time between replies that come together.
+/// Replies that arrive within this time count as simultaneous.
 const TOGETHER: Duration = Duration::from_millis(15);
-/// Delay within which TCP has repeated each of the first three requests.
+/// Time within which TCP has retransmitted each of the first three requests once, if their packets were lost.
 const FIRST_REPETITIONS: Duration = Duration::from_millis(450);
 /// Two events must be this far apart for their order to be certain.
 const MARGIN: Duration = Duration::from_millis(30);
@@ -65,16 +66,17 @@ struct FurtherPing {
     state: RequestState,
 }
 
-/// A wait whose scope is not decided yet.
+/// A wait for the reply of a node, while it is still unknown whether the node or the network delays the reply.
 #[derive(Debug)]
 pub(crate) struct OpenWait {
     /// The wait so far. Its end is the last time at which all replies were certainly missing.
     wait: Wait,
     /// The usual time of a round trip.
     path: Duration,
-    /// The last look for replies.
+    /// When the connections were last checked for replies.
     looked_at: MonotonicTime,
-    /// The look before the last. Only this look proves that a reply was missing, because the exporter may have paused since.
+    /// When the connections were checked before `looked_at`. A reply is certain to have been missing only up to this time, because the
+    /// exporter itself may have paused before the last check.
     certain_at: MonotonicTime,
     /// The request on the connection of the polls.
     first: RequestState,
@@ -107,7 +109,7 @@ impl OpenWait {
         self.list_replies().next().is_some()
     }
 
-    /// The time for which all replies were certainly missing, beyond the usual time.
+    /// The time for which all replies were certainly missing, minus the usual round-trip time.
     pub(super) fn measure_delay(&self) -> Duration {
         self.wait.end.duration_since(self.wait.start).saturating_sub(self.path)
     }
@@ -126,7 +128,7 @@ impl OpenWait {
         }
     }
 
-    /// Records that all replies were read that the runtime knows of.
+    /// Records a check for replies at `now`. If there is still no reply, the wait is extended to the time of the previous check.
     pub(super) fn add_look(&mut self, now: MonotonicTime) {
         self.certain_at = self.looked_at;
         self.looked_at = now;
@@ -135,7 +137,7 @@ impl OpenWait {
         }
     }
 
-    /// The time until the next look. The length of a long wait needs less precision.
+    /// The time until the next check for replies. It grows with the delay, because a long wait needs less precision.
     pub(crate) fn choose_pause(&self, now: MonotonicTime) -> Duration {
         let until_late = self.wait.start.plus(self.path + DELAYS[0]).duration_since(now);
         until_late.max(LOOK_INTERVAL).max(self.measure_delay() / LOOKS_PER_DELAY)
@@ -179,14 +181,15 @@ impl OpenWait {
         }
     }
 
-    /// The finished wait; `None` until the replies show its scope.
+    /// Returns the finished wait, with what has delayed the reply. Returns `None` while missing replies can still change that answer.
     pub(super) fn decide(&self) -> Option<Wait> {
         let Some(earliest_reply) = self.list_replies().map(|trip| trip.replied_at).min() else {
             return if self.has_pending_request() { None } else { Some(self.wait) };
         };
 
         let scope = self.decide_scope(earliest_reply)?;
-        // The certain end lags up to two looks behind the reply. A longer gap may be a pause of the exporter.
+        // `wait.end` is up to two checks earlier than the reply, so that time is added. A longer gap is not added, because it may be a
+        // pause of the exporter.
         let end = self.wait.end.plus(LOOK_INTERVAL * 2).min(earliest_reply);
         Some(Wait { end, scope, ..self.wait })
     }
@@ -232,11 +235,12 @@ impl OpenWait {
         self.list_states().filter_map(RequestState::to_round_trip)
     }
 
-    /// Whether the node has served one of the early PINGs at once.
+    /// Whether the node has replied to one of the early further PINGs within the usual time, which shows that it was not stalled.
     fn has_prompt_reply(&self) -> bool {
         for ping in self.further.iter().take(EARLY_PINGS) {
             let RequestState::Replied(trip) = ping.state else { continue };
-            // A new connection may have spent the stall in its TLS handshake. Then the time before sending counts, too.
+            // The time normally counts from sending the PING. But a new connection may have spent the stall in its TLS handshake, so for a
+            // PING that was sent only afterwards, the time counts from the start of connecting.
             let was_sent_in_time = trip.sent_at <= self.wait.end && !self.was_disconnected;
             let since = if was_sent_in_time { trip.sent_at } else { ping.id.started_at };
             if trip.replied_at.duration_since(since) <= self.path.mul_f64(PATH_TOLERANCE) + PROMPT {
@@ -246,17 +250,17 @@ impl OpenWait {
         false
     }
 
-    /// Whether at least three requests have waited, and their replies came together.
+    /// Whether at least three requests were delayed and their replies arrived at the same instant, as at the end of a stall.
     ///
-    /// TCP can repeat two lost packets together by chance, mostly at their first repetition or after seconds. So short and long
-    /// waits need three replies. For a wait in between, such as 800 ms, two replies are enough, because the third may be lost.
+    /// TCP can retransmit two lost packets together by chance, mostly at their first retransmission or after seconds. So short and long
+    /// waits need three simultaneous replies. For a wait in between, such as 800 ms, two are enough, because the third may be lost.
     fn have_replies_come_together(&self) -> bool {
         let Some(last_early_ping) = self.further.get(EARLY_PINGS - 1) else { return false };
         if !self.has_waited(last_early_ping, MARGIN) {
             return false;
         }
 
-        // After seconds, the kernel can repeat all early requests together. So the late PING must be one of the three.
+        // After seconds, the kernel can retransmit all early requests together. So the reply to the late PING must be one of the three.
         if let Some(late_ping) = self.further.get(EARLY_PINGS)
             && self.has_waited(late_ping, DELAYS[EARLY_PINGS])
         {

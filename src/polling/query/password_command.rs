@@ -1,7 +1,7 @@
 //! Runs the program that prints a cluster's password, such as a token that expires, and keeps what it printed.
 //!
-//! All nodes of the cluster share one run, and only new connections need a password. The program has more time than a query:
-//! a query that it exceeds fails, and the next one takes the output.
+//! All nodes of the cluster share one run, and only new connections need a password. The program may take longer than a query. The query
+//! then times out, but the program keeps running, and a later query uses its output.
 
 use std::process::Stdio;
 use std::sync::{Mutex, PoisonError};
@@ -62,7 +62,7 @@ impl PasswordCommand {
         Self { program, last_run: Mutex::new(None) }
     }
 
-    /// Returns the password, and when the run began that printed it. Runs the program if there is no current password.
+    /// Returns the password, and the start time of the run that printed it. Runs the program if there is no current password.
     pub(super) async fn password(
         &self,
         deadline: Deadline,
@@ -76,7 +76,8 @@ impl PasswordCommand {
         Ok((output.await.map_err(QueryError::Auth)?, started))
     }
 
-    /// Returns the password of a later run than the one that began at `refused`, as soon as the pause between runs allows.
+    /// Gets a new password after a server has refused the one from the run that started at `refused`. If that run is less than `PAUSE` ago,
+    /// it waits first.
     pub(super) async fn renew(&self, refused: Instant) -> Result<SecretString, ClassifiedError> {
         if !self.refuse(refused) {
             sleep(PAUSE.saturating_sub(refused.elapsed())).await;
@@ -93,7 +94,8 @@ impl PasswordCommand {
         last_run.insert(run).clone()
     }
 
-    /// Notes that a server refused the password of this run. Returns whether another one can be had at once.
+    /// Records that a server has refused the password from the run that began at `started`. Returns whether another password is available
+    /// without waiting for `PAUSE`.
     pub(super) fn refuse(&self, started: Instant) -> bool {
         let mut last_run = self.last_run.lock().unwrap_or_else(PoisonError::into_inner);
         match &mut *last_run {

@@ -27,13 +27,13 @@ pub(crate) struct Probe {
     pub(crate) connector: Arc<Connector>,
     /// What is sent after the login.
     pub(crate) command: CommandId,
-    /// The age from which a refused output of `password_command` is renewed; `None` for any age.
+    /// Minimum age of a refused password for `password_command` to be run again. With `None`, a refused password is always renewed.
     pub(crate) renewal_age: Option<Duration>,
 }
 
 impl Probe {
-    /// Connects; a second time if the password is refused and a newer one can be had. The time that `password_command` takes is
-    /// not part of the timeout: no poll waits for a probe.
+    /// Runs the probe. If the node refuses a password from `password_command`, it tries once more with a new one. The time that the command
+    /// takes does not count towards the timeout, because no poll waits for a probe.
     pub(crate) async fn run(self) -> ProbeResult {
         let Some(password_command) = &self.connector.password_command else {
             return self.try_logins(None).await;
@@ -46,7 +46,8 @@ impl Probe {
         self.try_logins(Some(password_command.renew(printed_at).await?)).await
     }
 
-    /// Connects with the form of the password that was accepted last, else with the other.
+    /// Connects and logs in. If the login is refused and the password ends in a line break, it tries the other form of the password, with
+    /// or without the line break.
     async fn try_logins(&self, printed_password: Option<SecretString>) -> ProbeResult {
         let logins = self.connector.list_logins(printed_password)?;
         let first = self.connect(logins.first()).await;
@@ -106,7 +107,7 @@ async fn log_in_and_send(stream: ProbeStream, login: Option<&Login>, id: Command
 
     let command = command(id.definition().args);
     let mut reply = std::pin::pin!(connection.send_packed_command(&command));
-    // The driver ends when the connection does, and may have delivered the reply before.
+    // The driver ends when the connection is closed. It may have delivered the reply just before, so the reply is still checked.
     tokio::select! {
         reply = &mut reply => reply.is_ok(),
         () = driver => reply.await.is_ok(),

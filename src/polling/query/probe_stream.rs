@@ -21,7 +21,7 @@ pub(super) struct Recording {
     pub(super) replies: Vec<Reply>,
 }
 
-/// Ends with an error as soon as a node sends too much, or something else than RESP2.
+/// Wraps a stream and records what is read. A read fails as soon as the node sends too much, or anything other than RESP2.
 pub(super) struct ProbeStream {
     stream: Box<dyn ByteStream>,
     decoder: ReplyDecoder,

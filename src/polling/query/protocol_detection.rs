@@ -26,7 +26,7 @@ pub(super) fn plain_port_error() -> ClassifiedError {
     QueryError::Tls(PLAIN_PORT.to_owned()).with_cause(ErrorCause::PlainPort)
 }
 
-/// Sends a PING alone. Returns whether it gets its reply, or a request for the password.
+/// Sends a single PING. Returns whether the reply is `PONG` or `NOAUTH`.
 pub(super) async fn probe_with_ping(stream: impl ByteStream) -> bool {
     matches!(exchange(stream, PING).await.as_ref(), Some(b"+PONG" | b"-NOAU"))
 }

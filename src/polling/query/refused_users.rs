@@ -13,12 +13,12 @@ use rce_cluster::model::time::MonotonicTime;
 pub(super) struct RefusedUsers(Option<CommandReply>);
 
 impl RefusedUsers {
-    /// Adds the replies of a poll.
+    /// Records the reply to ACL USERS in a poll if it is a refusal, and otherwise forgets the last refusal.
     pub(super) fn update(&mut self, replies: &Replies) {
         self.0 = replies.reply_to(CommandId::AclUsers).filter(|last| is_refusal(&last.reply)).cloned();
     }
 
-    /// Lets a new connection begin with a recent refusal.
+    /// Copies a refusal of the last hour to a new connection, so that the connection does not send ACL USERS again.
     pub(super) fn copy_to(&self, connection: &mut LastReplies, now: MonotonicTime) {
         let recent = self.0.iter().filter(|refusal| now < refusal.sent_at.plus(RETRY_AFTER_REFUSAL));
         connection.record(recent.cloned().collect());

@@ -25,7 +25,7 @@ pub trait ByteStream: AsyncRead + AsyncWrite + Send + Sync + Unpin {}
 
 impl<T: AsyncRead + AsyncWrite + Send + Sync + Unpin> ByteStream for T {}
 
-/// What has come from a node, as far as it explains a lost connection.
+/// What was read from a node, as far as it is needed to explain a lost connection.
 #[derive(Default)]
 pub(super) struct Received {
     /// Bytes that were read.
@@ -34,7 +34,7 @@ pub(super) struct Received {
     pub(super) first_bytes: Vec<u8>,
     /// Why nothing more can be read; `UnexpectedEof` if the server closed the connection.
     pub(super) error: Option<io::Error>,
-    /// The limit in bytes, if the replies need more.
+    /// The size limit in bytes, if the replies have exceeded it.
     pub(super) exceeded_limit: Option<usize>,
 }
 
@@ -51,7 +51,7 @@ pub(super) struct ReplyReader<'a> {
     stream: &'a mut dyn ByteStream,
     pub(super) received: Received,
     pub(super) first_byte_at: Option<Instant>,
-    /// Whether the reply to an earlier PING comes first. It is one line.
+    /// Whether the reply to an earlier PING is still to come. That line is skipped before the replies are read.
     pub(super) skips_line: bool,
     /// Memory that the replies may need, in bytes.
     pub(super) memory_limit: usize,
@@ -71,8 +71,8 @@ impl<'a> ReplyReader<'a> {
     /// Sends a request and reads a reply to each of its commands, and further replies if they came with the last one. `None`
     /// if the connection was lost, or if what came is too large or not RESP2.
     pub(super) async fn exchange(&mut self, request: &[u8], commands: usize) -> Option<Vec<Reply>> {
-        // A server that refuses a connection sends the reason and closes. It is to be read even if the write fails; the read
-        // after it fails then, too.
+        // A server that refuses a connection sends the reason and closes it, so the write may fail. The error is ignored in order to read
+        // that reason. The lost connection then shows in the read.
         let _failed = self.send(request).await;
         let mut decoder = ReplyDecoder::new(self.memory_limit);
         let mut replies = Vec::with_capacity(commands);

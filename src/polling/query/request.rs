@@ -35,8 +35,8 @@ enum ExpectedReply {
     SlotKeys(u16),
     /// A command for a watched key.
     Key,
-    /// The PING that ends a request, with its text. The server repeats that text, so a reply too many shows as a wrong reply
-    /// here.
+    /// The PING that ends a request, with its unique argument, which the server echoes. If the server has sent a reply too many, another
+    /// reply arrives in this position, and the mismatch is detected.
     Marker(String),
 }
 

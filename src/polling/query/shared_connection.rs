@@ -1,4 +1,5 @@
-//! The connection of a node between its queries. The PINGs use it then, so they need no connection of their own.
+//! Holds the connection to a node between its queries, and records late replies. The PINGs between the polls use this connection, so they
+//! need none of their own.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -9,7 +10,7 @@ use crate::system_clock::now;
 use rce_cluster::model::node_snapshot::pings::{Scope, Wait};
 use rce_cluster::model::time::MonotonicTime;
 
-/// Delay from which a wait may be a stall, or the repetition of a lost packet.
+/// From this delay on, a late reply may be due to a stall, or to the retransmission of a lost packet.
 const LONG_DELAY: Duration = Duration::from_millis(180);
 
 #[derive(Clone, Default)]
@@ -26,7 +27,7 @@ pub(crate) struct IdleConnection {
     /// The idle connection; `None` if there is none, or while a query uses it. It is boxed because it is large, and moves through the
     /// futures of each query.
     pub(super) connection: Option<Box<Connection>>,
-    /// The wait for the oldest PING or query.
+    /// The wait for the oldest unanswered PING or query; `None` if no reply is missing.
     pub(crate) wait: Option<OpenWait>,
     /// The usual time of a round trip.
     pub(crate) path: Duration,
@@ -38,18 +39,20 @@ pub(crate) struct IdleConnection {
     pub(crate) last_round_trip: RoundTrip,
     replied_at: MonotonicTime,
     pub(super) sent_pings: u64,
-    /// The late replies that no poll has taken yet.
+    /// The waits for late replies that no poll has collected yet.
     waits: Vec<Wait>,
     /// When the last late reply came.
     pub(crate) waited_at: MonotonicTime,
-    /// When the pending request was sent, if a later one on a further connection has been served.
+    /// When the unanswered request was sent, if a later PING on a further connection has already got its reply. The request has then
+    /// probably lost a packet.
     overtaken_since: Option<MonotonicTime>,
-    /// The number of overtaken requests with a long delay that no poll has taken yet.
+    /// Number of requests that have probably lost a packet, since the last poll. They were late by `LONG_DELAY` or more, while a later PING
+    /// on a further connection got its reply.
     pub(crate) lost_requests: u64,
 }
 
 impl IdleConnection {
-    /// Sends PING unless a reply is still missing, and returns whether it has done so.
+    /// Sends PING unless a reply is still missing. Returns whether the PING was sent.
     pub(crate) fn send_ping(&mut self) -> bool {
         let is_sent = self.wait.is_none() && self.connection.as_mut().is_some_and(|it| it.send_ping());
         if is_sent {
@@ -95,7 +98,8 @@ impl IdleConnection {
         self.waits.extract_if(.., |wait| wait.start <= until).collect()
     }
 
-    /// Takes the connection for a query, which continues the wait for an unanswered PING.
+    /// Takes the connection for a query; `None` if there is none that can be reused. If a PING is still unanswered, its wait continues for
+    /// the query.
     pub(super) fn take_for_query(&mut self, certificate_seconds: f64) -> Option<Box<Connection>> {
         self.read_pong(now());
         self.connection.take_if(|connection| !connection.probe_for_reuse(certificate_seconds));
@@ -137,7 +141,7 @@ impl IdleConnection {
             self.waits.push(wait);
             self.waited_at = wait.end;
         }
-        // A stall can begin while TCP repeats a packet.
+        // If the request is still unanswered, a new wait begins, because the node can stall while TCP retransmits the lost packet.
         if open.is_first_pending() {
             if wait.scope == Scope::OneConnection {
                 self.overtaken_since.get_or_insert(wait.start);

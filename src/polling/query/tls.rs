@@ -62,10 +62,9 @@ impl TlsClient {
         Self { settings, seed_names, loaded: Mutex::new(None) }
     }
 
-    /// Performs the handshake. The server must have a certificate for `host`, or for the name that is configured. Without
-    /// one, a server with an address instead of a host name may have a certificate for the host name of a seed: nodes of
-    /// cloud services announce addresses, and their certificates have names. Also returns when the certificates of both
-    /// sides expire.
+    /// Performs the handshake, and returns the stream and when the certificates of both sides expire. The server's certificate must be for
+    /// `tls.server_name`, or without that setting for `host`. If `host` is then an IP address, the host name of a seed is accepted, too,
+    /// because nodes of cloud services announce addresses but have certificates for names.
     pub async fn handshake(
         &self,
         stream: TcpStream,

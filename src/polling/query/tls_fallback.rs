@@ -7,8 +7,8 @@ use crate::config::{Cluster, Credentials};
 use rce_cluster::model::errors::{ClassifiedError, ErrorCause, QueryError};
 use rce_cluster::model::log_message;
 
-/// Whether new connections to the nodes of one cluster leave out TLS. What one server has shown holds for the others until one of
-/// them shows the opposite, because finding out takes half of the timeout.
+/// Whether new connections to the nodes of one cluster use plain text. The result of one server applies to all, until a server shows the
+/// opposite, because detecting the protocol takes half of the timeout.
 #[derive(Debug, Default)]
 pub(super) struct TlsFallback {
     is_plain: AtomicBool,

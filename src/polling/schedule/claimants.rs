@@ -1,7 +1,7 @@
 //! Finds the nodes of a large cluster whose tables must be read again, because they contradict each other about slots.
 //!
-//! While slots move, an old table of the source and a new one of the target look like a split brain. The other way round, the slots
-//! seem to have no owner.
+//! While slots move, an old table of the source and a new table of the target both claim them, which looks like a split brain. With a new
+//! table of the source and an old one of the target, the slots seem to have no owner.
 
 use std::sync::Arc;
 
@@ -18,7 +18,7 @@ pub(super) fn find_claimants(snapshots: &[Arc<NodeSnapshot>], confirmed: &SlotSe
 
     let mut claimed = SlotSet::new();
     let mut conflicting = SlotSet::new();
-    // A seed can be a second address of a node.
+    // A seed can be a second address of a node, so duplicates are removed. Otherwise the node would conflict with itself.
     let mut primaries =
         Vec::from_iter(claims.iter().map(|(_, row)| *row).filter(|row| row.role == Some(Role::Primary)));
     primaries.sort_by_key(|row| row.id);

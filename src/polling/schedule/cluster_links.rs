@@ -25,7 +25,7 @@ const MAX_CHANGED_PER_POLL: usize = 8;
 /// A node's links may have changed if their memory differs by this many bytes from that at the last query.
 const MIN_MEMORY_CHANGE: u64 = 1 << 20;
 
-/// Polls for which the reply about idle links stays in use.
+/// A node whose links are idle is queried for CLUSTER LINKS again only after this many polls.
 const IDLE_POLLS: u64 = 120;
 
 /// The poll in which a node was last queried, and INFO `mem_cluster_links` at that time.
@@ -75,7 +75,8 @@ impl LastQuery {
             && self.memory.is_some_and(|then| snapshot.bus_links_memory() == Some(then))
     }
 
-    /// Whether the memory of the node's links has changed a lot since, or is so high that a link may be full.
+    /// Whether the memory of the node's links has changed by `MIN_MEMORY_CHANGE` since the last query, or is so high that a link may be
+    /// full.
     fn may_have_changed(self, snapshot: &NodeSnapshot, full_ratio: f64) -> bool {
         let Some(memory) = snapshot.bus_links_memory() else { return false };
         let limit = snapshot.bus_link_buffer_limit().filter(|limit| *limit > 0);

@@ -1,5 +1,5 @@
-//! When a node is queried for INFO commandstats between the slow polls: while INFO shows something that only the counts by command
-//! explain. The reply follows one poll after that sign, and loses nothing, because its counters only grow.
+//! Decides when a node is queried for INFO commandstats between the slow polls: while INFO shows something that only the counts by command
+//! explain, such as new errors. The counts are read one poll after that sign. Nothing is missed, because they only grow.
 
 use std::time::Duration;
 
@@ -10,14 +10,15 @@ use rce_cluster::model::time::MonotonicTime;
 use rce_trackers::counters::{count_growth, measure_growth};
 use rce_trackers::load::ThreadTime;
 
-/// Time for which the counts are read after the last error, and after the first reply of a node. It exceeds the window in which
-/// requests are judged, so the last reply shows a whole window without errors.
+/// Time for which INFO commandstats is read after a node's last new error, its first reply or a change of its role. It is longer than the
+/// window of the error rates, so the last reading shows a whole window without errors.
 const READING_TIME: Duration = Duration::from_secs(20);
 
 /// Shortest time between two readings within `READING_TIME`, unless there are new errors.
 const QUIET_INTERVAL: Duration = Duration::from_millis(4500);
 
-/// Commands per second by which the load of a node must change, besides doubling or halving.
+/// A change of load makes INFO commandstats due only if the rate of commands doubles or halves, and changes by more than this many commands
+/// per second.
 const MIN_RATE_CHANGE: f64 = 20.0;
 
 /// A node counts as busy if its main thread has worked for this share of the time between two replies.
@@ -44,7 +45,7 @@ struct Signs {
     busy: f64,
     /// The response time in seconds.
     response: f64,
-    /// The handovers that the node has requested.
+    /// Number of manual failovers that the node has requested from its primary.
     handover_requests: u64,
     is_replica: bool,
     is_link_up: bool,
@@ -76,7 +77,7 @@ impl Signs {
     }
 }
 
-/// The signs of one node in its last reply.
+/// Decides from poll to poll whether one node is queried for INFO commandstats.
 #[derive(Debug, Default)]
 pub(super) struct CommandStatsSchedule {
     last: Option<Signs>,
@@ -105,7 +106,7 @@ impl CommandStatsSchedule {
         let last = self.last.replace(now);
         let has_new_errors = last.is_none_or(|last| measure_growth(now.errors, last.errors) != Some(0));
         let has_new_role = last.is_some_and(|last| last.is_replica != now.is_replica);
-        // The rates of requests begin again with a new role.
+        // A change of role restarts the request rates of the node, so they need new readings.
         if has_new_errors || has_new_role {
             self.read_until = now.at.plus(READING_TIME);
         }
@@ -122,12 +123,14 @@ impl CommandStatsSchedule {
         let Some(last) = last.filter(|last| last.at < now.at) else { return };
         // The calls of CLUSTER FAILOVER show whether a promotion was a handover.
         self.is_due |= now.handover_requests != last.handover_requests || has_new_role;
-        // The calls of DUMP show whether somebody has saved a former primary before its sync.
+        // When the link of a replica has just come up, the calls of DUMP show whether somebody saved the keys of this former primary before
+        // the sync replaced them.
         self.is_due |= now.is_link_up && !last.is_link_up;
         self.compare_load(&last, &now);
     }
 
-    /// Expects the replicas that acknowledge data now. A primary expects a missing replica for `UNREPLICATED_TIME`.
+    /// Updates how many replicas are expected to acknowledge data. If a primary loses a replica, the higher number stays for
+    /// `UNREPLICATED_TIME`.
     fn update_expected_replicas(&mut self, now: &Signs) {
         if now.replicas >= self.expected_replicas
             || now.is_replica
@@ -143,7 +146,7 @@ impl CommandStatsSchedule {
         let commands = measure_growth(now.commands, last.commands);
         let busy = measure_growth(now.busy, last.busy);
         let (Some(commands), Some(busy)) = (commands, busy) else {
-            // The counters have begun again.
+            // The counters were reset, by a restart or CONFIG RESETSTAT, so the counts by command are read again.
             self.is_due = true;
             return;
         };

@@ -45,7 +45,7 @@ pub(super) fn is_large_cluster(nodes: usize) -> bool {
 pub(crate) enum TableDue {
     #[default]
     No,
-    /// Nothing shows a change.
+    /// Nothing shows that the table has changed, but it is read in turn.
     InTurn,
     /// The cluster has changed.
     Outdated,
@@ -91,7 +91,7 @@ pub(super) fn find_outdated<'a>(
             continue;
         }
 
-        // A missing link counts only if the reference table shows no problem of that peer.
+        // A disconnected bus link is expected if the reference table flags that peer or has no address for it, so it is no deviation.
         let lacks_link =
             own.disconnected_peers.iter().merge_join_by(&flagged, Ord::cmp).any(|it| it.is_left());
         if lacks_link || summary != common || Some(own.table.fingerprint) != reference {
@@ -104,7 +104,7 @@ pub(super) fn find_outdated<'a>(
     due
 }
 
-/// What the new tables of a poll show about the others.
+/// The changes in the node tables that a poll has read. They show which of the other tables are probably outdated.
 #[derive(Debug, Default)]
 pub(crate) struct TableChanges {
     has_topology_changed: bool,

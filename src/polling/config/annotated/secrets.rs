@@ -11,7 +11,7 @@ use crate::config::seed::{Seed, resolve_lone_words};
 
 const PASSWORD_KEYS: [&str; 3] = ["password", "password_file", "password_command"];
 
-/// Removes the secrets of a cluster, and returns how to give them again.
+/// Removes the secrets from the settings of a cluster. Returns instructions that tell the user how to add them again.
 pub(super) fn remove_secrets(cluster: &mut Keys) -> Vec<String> {
     let name = cluster.get("name").map(Value::to_string).unwrap_or_default();
     let seeds = take_logins_from_seeds(cluster);
@@ -42,7 +42,7 @@ pub(super) fn remove_secrets(cluster: &mut Keys) -> Vec<String> {
     tasks
 }
 
-/// Leaves only the addresses in the seeds, and returns the seeds as they were.
+/// Removes user names and passwords from the seeds of a cluster. Returns the parsed seeds, which still have them.
 fn take_logins_from_seeds(cluster: &mut Keys) -> Vec<Seed> {
     let mut seeds = Vec::new();
     for text in cluster.get_mut("seeds").and_then(Value::as_array_mut).into_iter().flatten() {
@@ -65,14 +65,14 @@ fn read_password_file(cluster: &Keys) -> Option<SecretString> {
     path.is_file().then(|| Secret::File(path.to_owned()).read().ok())?
 }
 
-/// Names a file for the `username` or `password`, and returns the task to write it.
+/// Adds the key `username_file` or `password_file` to a cluster, depending on `what`. Returns the instruction to write that file.
 fn add_file(cluster: &mut Keys, name: &str, what: &str) -> String {
     let file = format!("{}.{what}", name.trim_matches('"'));
     cluster.insert(format!("{what}_file"), file.as_str().into());
     format!("write the {what} of {name} into {file}, next to config.yaml")
 }
 
-/// Leaves only the program of `password_command`. Returns whether there was more.
+/// Removes the arguments of `password_command`, because they can hold secrets. Returns whether there were any.
 fn remove_arguments(cluster: &mut Keys) -> bool {
     let Some(words) = cluster.get_mut("password_command").and_then(Value::as_array_mut) else { return false };
     let first = words.first().map(to_text).unwrap_or_default();

@@ -1,4 +1,4 @@
-//! The flags of redis_exporter, and what became of them.
+//! The flags of redis_exporter, and their counterparts in this exporter.
 
 use Counterpart::{Converted, Missing, Unneeded};
 

@@ -73,13 +73,13 @@ impl PasswordFile {
     }
 }
 
-/// Whether a text has several lines, or an address between braces.
+/// Whether a text that is not valid JSON is still unlikely to be a plain password: it has several lines, or looks like damaged JSON.
 fn is_more_than_a_password(text: &str) -> bool {
     text.trim().contains(['\r', '\n'])
         || (text.contains('{') && (text.contains("://") || text.contains("\":")))
 }
 
-/// What all seeds of one cluster must have in common.
+/// Whether a seed uses TLS, and its user name and password. All seeds of one cluster must agree in these.
 fn login(seed: &Seed) -> (bool, [Option<&str>; 2]) {
     let secrets = [&seed.username, &seed.password];
     (seed.tls == Some(true), secrets.map(|secret| secret.as_ref().map(ExposeSecret::expose_secret)))

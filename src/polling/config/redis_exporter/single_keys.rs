@@ -53,7 +53,7 @@ impl SingleKeys {
     }
 }
 
-/// The name in `NAME` or `db0=NAME`, where it is encoded as in the query of a URL.
+/// Extracts the name of the key from `NAME` or `db0=NAME`, and decodes it. redis_exporter expects the name to be URL-encoded.
 fn parse_item(item: &str) -> Result<String, String> {
     let (database, encoded) = item.split_once('=').unwrap_or(("0", item));
     let database = database.trim().trim_start_matches("db");

@@ -27,7 +27,7 @@ use rce_diagnosis::checks::{CHECKS, CheckSettings};
 /// Longest name of a cluster, of its owner and of its environment, in bytes.
 const LONGEST_NAME: usize = 128;
 
-/// Longest value of a key below `operator`, in bytes. Each printed command repeats it.
+/// Longest value of a key below `operator`, in bytes. It is short because each printed command repeats the value.
 const LONGEST_CALL: usize = 200;
 
 /// Validates a cluster. `file` is the configuration file, if the cluster is from there.
@@ -103,7 +103,8 @@ pub(super) fn validate(mut raw: RawCluster, file: Option<&Path>, section: &mut S
     }
 }
 
-/// The flags that give another call of the exporter this login. A password is never printed, and neither is a path that may be one.
+/// Writes the flags `--cluster.username` and `--cluster.password-file` for printed commands of the exporter. The text is empty unless the
+/// password is in an existing file, because any other path may be a password in the wrong place.
 fn write_login_options(credentials: &Credentials) -> String {
     let file = match &credentials.password {
         Some(Secret::File(file)) if file.is_file() => std::path::absolute(file).unwrap_or_default(),
@@ -127,7 +128,8 @@ fn read_name(section: &mut Section<'_>, name: Option<String>) -> Arc<str> {
     name.into()
 }
 
-/// Validates the value of a label. Routes compare it exactly, so what cannot be seen in it would send alerts to the wrong team.
+/// Validates the value of the label `owner` or `environment`. Alertmanager's routes compare it exactly, so an invisible character or a
+/// space at the end would send alerts to the wrong team.
 fn read_label(section: &mut Section<'_>, key: &str, value: Option<String>) -> Option<Arc<str>> {
     let value = value?;
     if value.is_empty() {
@@ -141,7 +143,8 @@ fn read_label(section: &mut Section<'_>, key: &str, value: Option<String>) -> Op
     Some(value.into())
 }
 
-/// Validates a text that becomes part of printed commands. People paste it, so it must be what it looks like. Backquotes would end the code in a notification.
+/// Validates a text that becomes part of printed commands. Invisible characters are refused, because people paste these commands into a
+/// shell. Backquotes are refused, because they would end the code span in a notification.
 fn read_command_part(section: &mut Section<'_>, key: &str, value: Option<String>) -> Option<String> {
     let value = value?.trim().to_owned();
     if value.is_empty() || value.len() > LONGEST_CALL || value.contains(|c| is_misleading(c) || c == '`') {
@@ -297,7 +300,7 @@ fn check_size(section: &mut Section<'_>, expect: Expect) {
 fn check_codes(section: &mut Section<'_>, checks: &BTreeMap<String, CheckSettings>) {
     let codes = CHECKS.iter().map(|check| check.code);
     for code in checks.keys().filter(|code| !codes.clone().any(|known| known == **code)) {
-        // Environment variables arrive in lower case.
+        // The code is compared in lower case, because keys from environment variables have lost their letter case.
         let name = code.to_lowercase();
         let without_prefix = name.trim_start_matches("rediscluster");
         let of_alert = codes.clone().find(|known| known.replace('_', "") == without_prefix);

@@ -46,7 +46,7 @@ pub(super) fn add_warnings<'a>(clusters: impl Iterator<Item = (usize, &'a Cluste
     }
 }
 
-/// Whether a path is a pipe or a device. A test would use up its content.
+/// Whether a path is a pipe or a device. Such a file is not checked, because reading it would consume its content.
 fn is_stream(path: &Path) -> bool {
     path.metadata().is_ok_and(|file| !file.is_file() && !file.is_dir())
 }
@@ -74,7 +74,7 @@ fn is_mistyped(host: &str) -> bool {
         && (last.chars().all(char::is_numeric) || host.contains("..") || host.starts_with('.'))
 }
 
-/// The keys whose files cannot be used, with the reasons.
+/// Tries to read the TLS files. Returns the key of each file that cannot be used, such as `tls.ca_file`, with the reason.
 fn check_tls_files(tls: &Tls) -> Vec<(String, String)> {
     let mut errors =
         vec![("ca_file", tls.ca_file.as_deref().and_then(|file| tls_files::read_authorities(file).err()))];

@@ -7,7 +7,7 @@ use crate::config::key_names::find_syntax_in_name;
 use rce_cluster::model::units::Text;
 use rce_cluster::model::watched_keys::{MAX_KEYS, MAX_NAME_BYTES};
 
-/// Adds the schedules to the keys, because their lengths are read, too.
+/// Adds the names in `watched_schedules` to the watched keys, because their lengths are read, too.
 pub(super) fn add_schedules(section: &mut Section<'_>, keys: &mut Vec<Arc<str>>, schedules: &[Arc<str>]) {
     for name in schedules {
         if !keys.contains(name) {
@@ -22,7 +22,7 @@ pub(super) fn add_schedules(section: &mut Section<'_>, keys: &mut Vec<Arc<str>>,
     }
 }
 
-/// Validates the names, and returns each once. `None` is an item that could not be read.
+/// Validates the names of keys in `setting`, and returns them without duplicates. An item that is `None` could not be read, and is skipped.
 pub(super) fn read_key_names(
     section: &mut Section<'_>,
     setting: &str,

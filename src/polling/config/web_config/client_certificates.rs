@@ -47,7 +47,7 @@ pub(super) fn parse_auth_type(text: &str) -> Option<CertificatePolicy> {
     Some(policy)
 }
 
-/// Verifies that one of these certificate authorities has signed a certificate; without any, one of the system's.
+/// Creates a verifier that accepts client certificates signed by one of the `authorities`, or with `None` by one of the system's.
 ///
 /// # Errors
 /// The certificate authorities cannot be used: the key that names them, and why.
@@ -70,7 +70,8 @@ pub(super) fn authority_verifier(
 pub(super) struct Verifier {
     /// Set if a certificate authority must have signed the client's certificate.
     pub(super) by_authority: Option<Arc<dyn ClientCertVerifier>>,
-    /// Certificates that are trusted themselves: webpki refuses one that signed itself.
+    /// The certificates in `client_ca`. A client may also present one of these itself. That needs a check of our own, because webpki
+    /// refuses self-signed certificates.
     pub(super) trusted: Vec<CertificateDer<'static>>,
     /// Clients without a certificate are refused.
     pub(super) mandatory: bool,
@@ -139,7 +140,7 @@ fn parse<'a>(certificate: &'a CertificateDer<'_>) -> Result<X509Certificate<'a>,
     parsed.map(|(_, parsed)| parsed).map_err(|_| Error::InvalidCertificate(CertificateError::BadEncoding))
 }
 
-/// Checks what webpki would: that a trusted certificate is valid now, and meant for clients.
+/// Checks that a certificate from `client_ca` is valid now, and is meant for clients. For other certificates, webpki checks this.
 fn check_trusted(certificate: &CertificateDer<'_>, now: UnixTime) -> Result<(), Error> {
     let certificate = parse(certificate)?;
     let now = i64::try_from(now.as_secs()).ok().and_then(|now| ASN1Time::from_timestamp(now).ok());

@@ -43,7 +43,7 @@ const CURVES: [(&str, &dyn SupportedKxGroup); 3] = [
 /// Validates the section and reads the files that it names.
 pub(super) struct Validator<'a> {
     pub(super) section: Section<'a>,
-    /// Gets every file that is named, even if it cannot be read.
+    /// Collects the files that the section names, even those that cannot be read.
     pub(super) watched_files: &'a mut WatchedFiles,
     pub(super) notes: &'a mut Vec<String>,
     /// HTTP/2 is offered next to HTTP/1.1.
@@ -53,7 +53,7 @@ pub(super) struct Validator<'a> {
 impl Validator<'_> {
     /// Makes the TLS configuration of the server. Returns `None` if the section is empty, or if it is wrong. A wrong section adds errors.
     pub(super) fn validate(mut self, raw: &RawServerTls) -> Option<Arc<ServerConfig>> {
-        // Any key asks for TLS: a section that only sets a version must not lead to plain HTTP.
+        // Any key in the section turns TLS on, so that a section with only `min_version` is an error and does not lead to plain HTTP.
         if *raw == RawServerTls::default() {
             return None;
         }
@@ -125,8 +125,8 @@ impl Validator<'_> {
         self.section.inconsistent("cipher_suites", message);
     }
 
-    /// Parses the PEM text of a key, or of the file that the key with `_file` names. Returns nothing if neither is given,
-    /// or it is wrong.
+    /// Parses the PEM text in `key`, or in the file that `key` with the suffix `_file` names. Returns `None` if neither is given, or after
+    /// it has reported an error.
     fn pem<T>(
         &mut self,
         key: &str,
@@ -161,7 +161,7 @@ impl Validator<'_> {
         Some(all.into_iter().filter(|(n, _)| (min..=max).contains(n)).map(|(_, version)| version).collect())
     }
 
-    /// Returns the minor version of TLS 1.
+    /// Parses `min_version` or `max_version`. Returns 2 for TLS 1.2 and 3 for TLS 1.3, or `None` after it has reported an error.
     fn version(&mut self, key: &str, text: Option<&Text>, default: u8) -> Option<u8> {
         let message = match text.map(|Text(text)| text.as_str()) {
             None => return Some(default),
@@ -195,8 +195,8 @@ impl Validator<'_> {
         Some(provider)
     }
 
-    /// Finds the values of the names in a list, in its order. Names that Go supports and this server does not are
-    /// skipped with a note; if nothing is left, that is an error.
+    /// Looks up the listed cipher suites or curves in `known`, and keeps their order. Names in `not_offered`, which Go supports and this
+    /// server does not, are skipped with a note. It is an error if nothing is left.
     fn choose<T: Copy>(
         &mut self,
         key: &str,

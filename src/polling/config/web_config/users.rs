@@ -35,8 +35,8 @@ impl Users {
         self.0.get(name)
     }
 
-    /// The hash of some user, the same for the same `seed`: to compare with if a user does not exist, so that the
-    /// response takes as long.
+    /// Picks the hash of some user, always the same for the same `seed`. The password of an unknown user is checked against this hash, so
+    /// that the response time does not reveal which users exist.
     pub fn some_hash(&self, seed: u64) -> Option<&Arc<SecretString>> {
         let at = seed.checked_rem(self.0.len() as u64)?;
         self.0.values().nth(usize::try_from(at).ok()?)

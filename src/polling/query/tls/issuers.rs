@@ -1,5 +1,5 @@
-//! Finds out whether a trusted authority has signed a certificate that rustls refuses for its form. The answer only chooses the
-//! error that is reported. It never makes a certificate valid.
+//! Finds out whether a trusted authority has signed a certificate that rustls refuses for its form, such as X.509 version 1. The answer
+//! only chooses the error that is reported. It never makes a certificate valid.
 
 use rustls::RootCertStore;
 use rustls::crypto::WebPkiSupportedAlgorithms;
@@ -43,7 +43,7 @@ fn is_issued_by(
     authority: &TrustAnchor<'_>,
     algorithms: WebPkiSupportedAlgorithms,
 ) -> bool {
-    // The fields of an authority lack the header of their DER sequence.
+    // rustls stores the fields of an authority without their DER header, so only the end of the issuer is compared.
     if !certificate.issuer().as_raw().ends_with(&authority.subject) {
         return false;
     }

@@ -32,8 +32,8 @@ pub(super) struct NodeVerifier {
 }
 
 impl NodeVerifier {
-    /// The public key in a certificate; `None` unless verification is turned off. Then only the key matters, and not the version
-    /// of the certificate.
+    /// Returns the public key in a certificate if verification is turned off, and otherwise `None`. Signatures are then checked against the
+    /// bare key, so that certificates of X.509 version 1 work, too.
     fn find_unverified_key<'a>(
         &self,
         certificate: &'a CertificateDer<'_>,
@@ -79,7 +79,8 @@ impl ServerCertVerifier for NodeVerifier {
             return verify_tls12_signature(message, certificate, signature, &self.algorithms);
         };
 
-        // rustls has no function for a bare key in TLS 1.2, where a scheme stands for several algorithms.
+        // rustls has no function that checks a TLS 1.2 signature against a bare key. So each algorithm of the signature scheme is tried
+        // here.
         let key = RawPublicKeyEntity::try_from(&key).map_err(|_| CertificateError::BadEncoding)?;
         let schemes = self.algorithms.mapping.iter().filter(|(scheme, _)| *scheme == signature.scheme);
         let mut algorithms = schemes.flat_map(|(_, algorithms)| *algorithms);
@@ -113,7 +114,8 @@ fn is_other_name(error: &Error) -> bool {
     matches!(error, CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. })
 }
 
-/// Whether rustls has refused a certificate for a form that `redis-cli` accepts. It does so before it looks at the issuer.
+/// Whether rustls has refused a certificate that `redis-cli` would accept: one older than X.509 version 3, or a CA certificate that a
+/// server presents as its own. rustls refuses these before it checks the issuer.
 fn has_unsupported_form(error: &Error) -> bool {
     let Error::InvalidCertificate(CertificateError::Other(OtherError(other))) = error else { return false };
     matches!(
