@@ -62,7 +62,8 @@ pub(crate) struct Alerts {
 }
 
 impl Alerts {
-    /// Adds the results of a poll. Returns the alerts about which there is a decision, the most urgent first.
+    /// Updates the alerts with the check results of a poll. Returns the alerts that are known to be due or not due, the most urgent first.
+    /// An alert is left out while its state is undecided.
     pub(crate) fn decide(
         &mut self,
         results: &[CheckResult],
@@ -78,12 +79,13 @@ impl Alerts {
         alerts
     }
 
-    /// Returns one problem for each firing check. The results must have the beginnings of their findings.
+    /// Returns one problem for each firing check. The field `since` of the results must already be filled.
     pub(crate) fn list_problems(&mut self, results: &[CheckResult], view: &ClusterView) -> Vec<OpenProblem> {
         self.problems.update(&description::TextSources::new(results, view, &self.limits, &|_| None))
     }
 
-    /// Sets the owner and the environment for the next decision.
+    /// Sets the cluster's labels (owner and environment) for the next call of `decide`. If they have changed, the alerts that were due are
+    /// remembered as ended under the old labels.
     pub(crate) fn set_labels(&mut self, labels: &ClusterLabels, now: MonotonicTime) {
         self.labels.update(labels, self.due.list_due_as_ended(), now);
     }
@@ -93,7 +95,7 @@ impl Alerts {
         self.labels.list_ended(alerts)
     }
 
-    /// Prepares what was stored for the first poll after an absence of the exporter.
+    /// Prepares alerts that were loaded from a state file for the first poll. `absence` is the time for which the exporter did not run.
     pub(crate) fn resume(&mut self, absence: Duration) {
         self.open.resume();
         self.due.resume(absence);

@@ -48,18 +48,18 @@ pub struct History {
     /// What the reads of watched keys have added to the counters of the nodes.
     #[doc(hidden)]
     pub own_reads: OwnReadCounter,
-    /// What was seen of the watched keys, on its way from one poller to the next.
+    /// What is known about the watched keys. It is stored here only while a new poller takes over from the previous one.
     #[doc(hidden)]
     pub key_histories: KeyHistories,
     trackers: Trackers,
     alerts: Alerts,
     event_log: Arc<EventLog>,
-    /// The incidents belong to the configured cluster, whichever nodes it has.
+    /// The incidents of the configured cluster. They are kept even if the seeds come to lead to other nodes.
     incidents: Incidents,
     interval: Duration,
     /// Whether the polls are read from captures, so that no further poll can follow.
     is_from_captures: bool,
-    /// What is left to do with a state file.
+    /// How far the restore from a state file has got.
     restore: restore::RestoreProgress,
 }
 
@@ -94,7 +94,7 @@ impl History {
         (previous, summary)
     }
 
-    /// Forgets what was read of the previous cluster, and its alerts. The events stay.
+    /// Forgets what was read of the previous cluster, and lets its alerts end. The event log is kept.
     fn forget_cluster(&mut self) {
         self.partial_key_counts.clear();
         self.hot_slots.clear();
@@ -102,8 +102,8 @@ impl History {
         self.alerts.forget_cluster();
     }
 
-    /// Stores the nodes of each other cluster that shares no node with this one. Returns the nodes of all other clusters, as they
-    /// were when each last shared no node with this one.
+    /// Remembers the node ids of each of the `others` that shares no node with this cluster. Returns the ids of all other clusters, each
+    /// from the last time that it was separate from this one.
     pub fn add_other_clusters(
         &mut self,
         view: &ClusterView,
@@ -118,7 +118,7 @@ impl History {
         self.alerts.carried.complete(check_results, view, self.trackers.reset_nodes());
     }
 
-    /// Adds to each finding what has changed at the same time.
+    /// Adds to each finding the metrics that rose in its shards at the time when it opened.
     pub(crate) fn add_changes(&mut self, check_results: &mut [CheckResult], view: &ClusterView) {
         self.alerts.changes.add_to_findings(check_results, view, &self.trackers.rises);
     }
@@ -233,7 +233,7 @@ impl History {
         self.incidents.list_with_work(now)
     }
 
-    /// Lists the primaries on which a step of the status page holds back full syncs, or allows them again.
+    /// Lists the primaries on which a step of the status page delays full syncs with `repl-diskless-sync-delay`, or removes that delay.
     #[doc(hidden)]
     pub fn list_possible_holders(&self) -> impl Iterator<Item = NodeId> {
         self.incidents.list_possible_holders()

@@ -61,10 +61,10 @@ pub(crate) struct PollFacts<'a> {
     pub(crate) check_results: &'a [CheckResult],
     pub(crate) alerts: &'a [Alert],
     pub(crate) failures: Option<ClientFailures>,
-    /// What would fail if no node ran; only in the first poll with a reply.
+    /// What would have failed if no node had been running. It is set only if the previous poll reached no node.
     pub(crate) total_failures: Option<ClientFailures>,
     pub(crate) interval: Duration,
-    /// Number of polls that must show a slot conflict.
+    /// Number of polls in which two primaries must claim the same slots before that counts as a split brain.
     pub(crate) split_brain_polls: usize,
     /// Whether the exporter has just started, so that checks may not have found their stored findings again.
     pub(crate) is_resuming: bool,
@@ -157,17 +157,18 @@ impl Incidents {
         })
     }
 
-    /// The incidents with steps that still help, newest first. A quick repair leaves no record, and can leave steps all the same.
+    /// Lists the incidents with follow-up steps that still help, newest first. Incidents that were too short for a record are included,
+    /// because a quick repair can leave steps to do, too.
     pub(crate) fn list_with_work(&self, now: MonotonicTime) -> Vec<Arc<Incident>> {
         self.all.iter().rev().filter(|it| !it.follow_ups.list_helpful(now).is_empty()).cloned().collect()
     }
 
-    /// Lists the primaries on which a step holds back full syncs, or allows them again. Only the incidents count that are not final.
+    /// Lists the primaries on which a step delays full syncs, or removes that delay. Only incidents that are not final count.
     pub(crate) fn list_possible_holders(&self) -> impl Iterator<Item = NodeId> {
         self.all.iter().filter(|it| !it.is_final).flat_map(|incident| incident.follow_ups.list_holders())
     }
 
-    /// Adds the incidents of a state that is used only after some polls. Its open incidents go on.
+    /// Merges in the `earlier` incidents of a state file that could be used only after some polls. Those that were open go on.
     pub(crate) fn add_earlier(&mut self, earlier: Self) {
         if earlier.last_poll.is_some() {
             let later = std::mem::replace(self, earlier);
@@ -177,7 +178,7 @@ impl Incidents {
         }
     }
 
-    /// The time before this poll in which the exporter did not poll.
+    /// Records the time of this poll. Returns the period since the previous poll if the exporter has restarted or missed polls in it.
     fn find_absence(&mut self, now: MonotonicTime, interval: Duration) -> Option<Period> {
         let last = self.last_poll.replace(now);
         let is_late = last.is_some_and(|last| now.duration_since(last) > interval * MAX_POLL_INTERVALS);
@@ -199,7 +200,7 @@ impl Incidents {
             return Arc::make_mut(incident).add_finding(urgent, poll);
         }
 
-        // The first polls show what is wrong, and not since when.
+        // A finding of the first polls after a start or a pause may have begun at any time before them.
         let is_start_known =
             self.watching_since.is_some_and(|first| urgent.since > first.plus(poll.interval * 2));
         let started_at = poll.view.wall_clock.to_wall_time(urgent.since).as_seconds() as u64;
@@ -207,8 +208,8 @@ impl Incidents {
         self.all.push(Arc::new(Incident::new(id, urgent, is_start_known, poll)));
     }
 
-    /// Lets the incident of a finding begin at the first event that the finding sums up. The incident replaces the records of these
-    /// events. Nothing changes if one of those records has an alert.
+    /// Moves the start of a finding's incident back to the first event that the finding sums up. That incident replaces all other incidents
+    /// that had findings since then. Nothing changes if an incident of that time has had an alert.
     fn include_first_event(&mut self, urgent: &UrgentFinding<'_>, interval: Duration) {
         let Some(at) = urgent.finding.first_event_at else { return };
         let is_later = |incident: &Incident| incident.last_seen >= at.minus(interval * 2);
@@ -222,8 +223,8 @@ impl Incidents {
         }
     }
 
-    /// Gives each failure to one incident: to the most urgent, or else to the one that had the failures before. Within a priority,
-    /// slots without service belong to the incident whose nodes have just gone.
+    /// Assigns the failed requests of each sample to one open incident: the most urgent one, or else the one that is already counting
+    /// failures. While slots are not served, an incident whose nodes have just gone comes first within its priority.
     fn distribute_samples(&mut self, poll: &PollFacts<'_>, mut outage: Option<TotalOutage>) {
         let mut open = Vec::from_iter(self.all.iter_mut().rev().filter(|incident| !incident.is_final));
         let lacks_service = poll.failures.is_some_and(|all| all.down.slots + all.silent.slots > 0);

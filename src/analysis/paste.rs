@@ -174,7 +174,7 @@ pub fn judge_texts(settings: &AnalysisSettings, texts: Vec<PastedText>) -> Resul
         return Err(PasteError::SeveralClusters);
     }
 
-    // Next to a node table, a result of redis-cli without its list of nodes is a quotation.
+    // If the texts have a node table, a `redis-cli --cluster check` result without its list of nodes is skipped as a mere quotation.
     let mut report = reports.best;
     let has_table = parts.iter().any(|part| part.kind.is_table());
     skipped.extend(report.take_if(|report| has_table && report.nodes.is_empty()).map(Skipped::from));
@@ -242,8 +242,8 @@ fn judge_nodes(
     }
 }
 
-/// Runs the checks on the nodes that are in a node table, with the wanted tables. Any other node would look like a member that its peers
-/// have forgotten.
+/// Runs the checks on the nodes that appear in a node table, leaving out those whose own table is not wanted. A node that is in no table is
+/// left out, too, because it would look like a member that its peers have forgotten.
 fn analyze_tables(
     settings: &AnalysisSettings,
     nodes: &[PastedNode],
@@ -265,7 +265,8 @@ fn analyze_all_nodes(settings: &AnalysisSettings, nodes: &[PastedNode], listed: 
     let mut snapshots = Vec::new();
     for node in nodes {
         let mut snapshot = node.snapshot.clone();
-        // A node that is alone in its table is no member, and its INFO would be lost.
+        // A node that is alone in its table does not count as a member, so its INFO would not be checked. Dropping the table keeps the
+        // INFO.
         if snapshot.id().is_some_and(|id| listed.member(id).is_none()) {
             snapshot.cluster_nodes = Err(CommandError::NotQueried);
         }

@@ -66,7 +66,7 @@ pub struct PollResult {
     pub history: HistorySummary,
     /// Result of every enabled check, in the order of [`checks::CHECKS`].
     pub check_results: Vec<CheckResult>,
-    /// The alerts about which there is a decision.
+    /// The alerts that are known to be due or not due. An alert is left out while its state is undecided.
     pub alerts: Vec<Alert>,
     /// One problem for each firing check, causes first.
     #[doc(hidden)]
@@ -153,8 +153,8 @@ impl PollResult {
     }
 }
 
-/// Parses the replies of all nodes. The commands of [`CommandId::KEPT_PARSED`] are not sent with every poll: where they were
-/// not, the results are taken from the `previous` view.
+/// Parses the replies of all nodes. The commands of [`CommandId::KEPT_PARSED`] are not sent in every poll. If a node was not sent them,
+/// their results are taken from the `previous` view.
 pub fn parse_all_nodes(
     replies: &[Replies],
     cache: &mut ParseCache,

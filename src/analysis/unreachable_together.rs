@@ -12,17 +12,18 @@ use crate::poll_result::PollResult;
 use rce_cluster::model::finding::CheckState;
 use rce_cluster::model::time::MonotonicTime;
 
-/// How many clusters must be unreachable at least. They must also be half of all.
+/// Minimum number of unreachable clusters for the label. They must also be at least half of all configured clusters.
 const MIN_CLUSTERS: usize = 3;
 
-/// How long a cluster must be unreachable alone to lose the label: longer than all clusters need to return after the network has.
+/// How long a cluster must be unreachable while most others are reachable before it loses the label. It is longer than all clusters need to
+/// become reachable again after the network has returned.
 const TIME_ALONE: Duration = Duration::from_secs(30);
 
 /// The number of poll intervals that replaces [`TIME_ALONE`] if they take longer.
 const POLLS_ALONE: u32 = 3;
 
-/// How long a cluster keeps the label for another outage. After repeated outages, an alert is due in the first poll that fails,
-/// before the other clusters are polled.
+/// How long a cluster keeps the label after an outage, in case there is another one. After repeated outages, its alert is due in the first
+/// poll that fails, before the polls of the other clusters show that they are unreachable, too.
 const REMEMBERED_FOR: Duration = Duration::from_secs(600);
 
 #[derive(Debug, Default)]
@@ -77,8 +78,8 @@ impl UnreachableClusters {
     }
 }
 
-/// Returns whether a cluster is unreachable, and whether the alert about that is due. A cluster whose check is turned off still
-/// shows whether the exporter has a network.
+/// Returns whether a cluster is unreachable, and whether the alert about that is due. If that check is turned off, the cluster counts as
+/// unreachable when no node replies, because it still shows whether the exporter has a network.
 fn read_reachability(result: &PollResult) -> (bool, bool) {
     let Some(checked) = result.check_results.iter().find(|it| it.check.alerting.needs_all_exporters) else {
         return (!result.view.has_reply(), false);

@@ -1,9 +1,9 @@
-//! Keeps a finding about a node open while that node does not reply, until a majority flags it as FAIL. Otherwise a problem
-//! that also blocks its node would start its hold again and again. A carried finding is no observation: it expires, and no hold
-//! ends while it is carried.
+//! Keeps a finding about a node open while that node does not reply, until a majority flags the node as FAIL. Such a finding is *carried*.
+//! Otherwise a problem that also blocks its node would start its hold again and again. A carried finding was not observed in this poll, so
+//! it expires after a while, and cannot complete the hold of an alert.
 //!
-//! Other findings that concern such a node cannot be carried, because the replies of its peers are a part of them. Their check is
-//! unknown where it would be clear. The same holds for a node whose counters were reset a moment ago.
+//! A finding that also depends on the replies of the node's peers cannot be carried. Its check is reported as unknown instead of clear
+//! while the node does not reply. The same applies to a node whose counters were reset a moment ago.
 
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -39,8 +39,8 @@ struct LastFinding {
 }
 
 impl CarriedFindings {
-    /// Adds the last findings about silent nodes to the results, and stores those about the others. The counters of the `reset`
-    /// nodes show no rates yet.
+    /// Adds to the results the last findings about nodes that do not reply, and stores the findings about nodes that do. `reset` are the
+    /// nodes whose counters were just reset, and which therefore have no rates yet.
     pub(crate) fn complete(
         &mut self,
         results: &mut [CheckResult],
@@ -49,7 +49,7 @@ impl CarriedFindings {
     ) {
         self.remove_outdated(view, reset);
 
-        // The other checks judge silent nodes themselves, by the replies of peers.
+        // Only checks with `AnyNode` carry findings. The other checks judge a silent node themselves, by the replies of its peers.
         for result in results.iter_mut().filter(|it| it.check.required_replies == RequiredReplies::AnyNode) {
             let missing = self.find_missing(result);
             self.store(result, view);
@@ -64,12 +64,12 @@ impl CarriedFindings {
         self.store_reported(results, view);
     }
 
-    /// Forgets what was found too long ago, or about nodes that the checks can examine again.
+    /// Forgets the stored findings that are too old, and those about nodes that the checks can examine again.
     fn remove_outdated(&mut self, view: &ClusterView, reset: &BTreeSet<NodeId>) {
         let is_recent = |seen_at| view.polled_at.duration_since(seen_at) <= MAX_GAP;
         self.findings.retain(|last| is_silent(view, last.node) && is_recent(last.seen_at));
 
-        // One missed poll always counts, because the poll interval can be longer than `MAX_GAP`.
+        // An entry of the last poll is kept whatever its age, because the poll interval can be longer than `MAX_GAP`.
         let last_poll = self.polled_at;
         self.reported.retain(|(_, node), at| {
             let lacks_data = is_silent(view, *node) || reset.contains(node);
@@ -90,7 +90,8 @@ impl CarriedFindings {
         }
     }
 
-    /// Stores the nodes that findings name, and that have replied. A finding about a shard concerns its owners.
+    /// Records which checks have a finding about which of the replying nodes. A finding that names only a shard counts for the owners of
+    /// that shard's slots.
     fn store_reported(&mut self, results: &[CheckResult], view: &ClusterView) {
         let owners = LazyCell::new(|| group_by(view.owners(), |owner| &owner.shard));
         for result in results {

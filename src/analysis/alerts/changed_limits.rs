@@ -1,4 +1,5 @@
-//! When the configuration has changed a limit. A finding that closes then does not show that its problem has ended.
+//! Remembers when each limit was last changed in the configuration. A finding that closes right after such a change does not prove that its
+//! problem has ended.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -31,7 +32,7 @@ impl ChangedLimits {
         }
     }
 
-    /// A key of this check whose change may have closed a finding in the poll at this time.
+    /// Finds a configuration key of this check that was changed shortly before `closed_at`, and so may be why a finding closed then.
     pub(super) fn find_key(&self, check: &Check, closed_at: MonotonicTime) -> Option<&'static str> {
         let is_just_before = |at: &MonotonicTime| (*at..=at.plus(MAX_DELAY)).contains(&closed_at);
         check.limits.iter().copied().find(|key| self.changed_at.get(*key).is_some_and(is_just_before))

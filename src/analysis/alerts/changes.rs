@@ -1,5 +1,5 @@
-//! Gives each finding the numbers that rose in its shards from a minute before it opened until a minute after. They stay as long
-//! as the finding, and change neither its priority nor its steps.
+//! Adds to each finding the metrics that rose in its shards from a minute before it opened until a minute after. These *changes* are hints
+//! about the cause. They stay as long as the finding is open, and affect neither its priority nor its steps.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,9 +15,9 @@ use rce_diagnosis::checks::{CheckResult, Symptom};
 use rce_trackers::rises::{Family, Rise, RiseTracker, SAME_TIME, Signal};
 
 const MAX_CHANGES: usize = 3;
-/// The share of the time that a command must take to slow anything down.
+/// The share of the time that a command must take for its rise to be shown under a finding about slowness.
 const MIN_SLOWING_TIME: f32 = 0.05;
-/// The bytes per second that a node must transfer to slow anything down.
+/// The bytes per second that a node must transfer for a rise in traffic to be shown under a finding about slowness.
 const MIN_SLOWING_BYTES: f32 = 1e6;
 /// A finding can report several events, such as stalls. An event gets its own changes if it is more than this many seconds from the
 /// previous one.
@@ -37,13 +37,13 @@ struct Observation {
     /// The Unix time of the event that the finding reports.
     event_at: Option<f64>,
     changes: Vec<Change>,
-    /// The two highest rises of each number, by the label of its node, until the minute is over.
+    /// The two highest rises of each metric on each node, by the node's label. They are kept for a minute after the finding has opened.
     #[serde(skip)]
     highest: BTreeMap<(Signal, Arc<str>), Vec<Rise>>,
 }
 
 impl FindingChanges {
-    /// Adds the changes to the findings of a poll.
+    /// Fills the field `changes` of each finding of a poll, from the `rises` of the metrics in its shards.
     pub(crate) fn add_to_findings(
         &mut self,
         results: &mut [CheckResult],
@@ -91,7 +91,7 @@ impl Observation {
         Self { opened_at: now, last_seen: now, event_at: None, changes: Vec::new(), highest: BTreeMap::new() }
     }
 
-    /// Adds a poll with the finding, and returns whether the rises of this poll belong to it.
+    /// Records that this poll shows the finding. Returns whether the finding is still so new that the rises of this poll count for it.
     fn follow(&mut self, finding: &Finding, now: MonotonicTime) -> bool {
         let event_at = finding.evidence.iter().find_map(|evidence| match evidence {
             ("at", EvidenceValue::Time(at)) => Some(*at),
@@ -123,7 +123,8 @@ impl Observation {
         }
     }
 
-    /// Takes one number from each of the families with the highest scores, if possible on a node of the finding itself.
+    /// Chooses the changes to show: one from each of the metric families that rose most. Within a family, a rise on a node that the finding
+    /// names is preferred.
     fn choose_changes(&mut self, finding: &Finding) {
         let candidates = self.highest.iter().filter_map(|((signal, node), highest)| {
             // For a share of time, the highest value counts, because one long call can block a node. For any other number, the second

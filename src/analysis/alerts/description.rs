@@ -1,4 +1,4 @@
-//! What the text of an alert contains while its problem lasts.
+//! Writes the text of an alert while its problem lasts.
 
 use std::cell::{OnceCell, RefCell};
 use std::rc::Rc;
@@ -19,7 +19,7 @@ use rce_diagnosis::checks::CheckResult;
 /// decide on it.
 const LAST_RESORT: &str = "If a node is gone permanently, see the last resort on the status page.";
 
-/// The sentence in the text of a cause if the alert of its effect has been sent before.
+/// Added to the text of a cause if the alert of one of its effects was sent earlier, with the same steps.
 const SENT_BEFORE: &str = "An earlier alert had the same steps.";
 
 /// The steps of a finding, and whether its text mentions the last resort.
@@ -54,7 +54,7 @@ impl<'a> TextSources<'a> {
         }
     }
 
-    /// The text for a problem that this poll no longer shows.
+    /// Writes the text about the end of a problem that this poll does not show.
     pub(super) fn describe_end(&self, problem: &mut Problem) -> Parts {
         problem.describe_end(self.results, self.list_open(), self.view, self.limits, self.find_record)
     }
@@ -89,7 +89,8 @@ impl<'a> TextSources<'a> {
     }
 }
 
-/// A finding, and the one whose steps repair it: itself, or its root cause.
+/// The sources of one alert text: the finding of the alert (`problem`), and the finding whose steps repair it (`cause`). The cause is the
+/// root cause of the problem, or else the problem itself.
 pub(super) struct Description<'a> {
     pub(super) problem: (&'a CheckResult, &'a Finding),
     pub(super) cause: (&'a CheckResult, &'a Finding),
@@ -126,8 +127,8 @@ impl<'a> Description<'a> {
         findings.any(|it| it.caused_by == Some(result.check.code) && it.subject.shard_in(view) == shard)
     }
 
-    /// Finds the check that guards the last copy of some keys, if the steps belong to that check or some steps are withheld because
-    /// of it. Returns the code of that check, and the situation of the finding whose steps are shown.
+    /// Finds the check that warns of losing the last copy of some keys, if the steps of this text belong to that check, or if some steps
+    /// are withheld because of it. Returns the code of that check, and the situation of the finding whose steps are shown.
     pub(super) fn find_guard(&self) -> Option<(&'static str, &'static str)> {
         let (result, finding) = self.cause;
         let guard = if finding.guards_last_copy {
@@ -138,8 +139,8 @@ impl<'a> Description<'a> {
         Some((guard.check.code, finding.situation))
     }
 
-    /// Writes the text twice: in full, and without the parts that change with the time alone. `is_told` is whether another alert has
-    /// had these steps before.
+    /// Writes two versions of the text: the full one, and one without the deadline, whose wording changes as time passes. `is_told` is
+    /// whether an earlier alert has had the same steps.
     pub(super) fn write(&self, is_told: bool) -> (Parts, Parts) {
         let (result, finding) = self.cause;
         let (own_result, own) = self.problem;
@@ -147,7 +148,7 @@ impl<'a> Description<'a> {
             && !result.check.is(own_result.check)
             && (is_told || result.severity < own_result.severity)
         {
-            // Two people who get the same step would both follow it.
+            // The text only refers to the steps of the other check, because two people who get the same step would both carry it out.
             let text = format!(
                 "Follow the steps of {} on the status page, unless somebody does so already.",
                 result.check.code
@@ -157,7 +158,7 @@ impl<'a> Description<'a> {
             return (parts.clone(), parts);
         }
 
-        // A long text loses its last sentences, so the short remarks come first.
+        // A text that is too long is cut at its end, so the short remarks come first.
         let mut sentences = Vec::from_iter(self.describe_others());
         sentences.extend(self.describe_muted());
         if is_told && own.group.is_none() {
@@ -201,7 +202,8 @@ impl<'a> Description<'a> {
         own.headline == cause.headline || (own.title.is_some() && own.title == cause.title)
     }
 
-    /// Whether the cause is the same kind of problem on another node or with other figures. Its text would read as a repetition.
+    /// Whether the cause is the same kind of problem on another node or with other figures. The summary of the cause is then left out,
+    /// because it would read as a repetition.
     fn is_same_kind(&self) -> bool {
         let (own_result, own) = self.problem;
         let (result, cause) = self.cause;
@@ -248,7 +250,8 @@ impl<'a> Description<'a> {
         (!muted.is_empty()).then(|| format!("Also open: {muted}."))
     }
 
-    /// A sentence with the date of a forecast or an expiry. Their summaries count from now, and a message can arrive late.
+    /// Writes a sentence with the date on which a forecast or an expiry is due. The summary of such a finding gives only the remaining
+    /// time, which is wrong if the notification arrives late.
     fn describe_deadline(&self) -> Option<String> {
         let (_, remaining) = self.problem.1.evidence.iter().find(|(name, _)| *name == "remaining")?;
         let EvidenceValue::Seconds(seconds @ 1.0..) = remaining else { return None };

@@ -1,8 +1,8 @@
 //! Decides which alerts of a cluster are due.
 //!
-//! Each poll has four passes over the checks. The first begins alerts. The second sets an early end for the alerts that would mute a
-//! problem although their own is over. The third keeps the alerts whose end Alertmanager would drop. The fourth ends the others, and
-//! writes the texts.
+//! Each poll makes four passes over the checks. The first begins alerts. The second sets an early end for each alert whose problem is over,
+//! if that alert would inhibit a problem that goes on. The third keeps an alert due if Alertmanager would drop its resolved notification.
+//! The fourth ends the other alerts whose problems are over, and writes the texts.
 
 mod check_alerts;
 mod early_end;
@@ -52,7 +52,7 @@ enum Outcome<'a> {
 }
 
 impl AlertTracker {
-    /// Adds the results of a poll. Returns the alerts about which there is a decision, the most urgent first.
+    /// Updates the alerts with the check results of a poll. Returns the alerts that are known to be due or not due, the most urgent first.
     pub(super) fn update(
         &mut self,
         poll: &TextSources<'_>,
@@ -85,7 +85,8 @@ impl AlertTracker {
         alerts
     }
 
-    /// Adds the result of a check to the times of its problems. `step` is the longest usual time between two polls.
+    /// Updates for how long each problem of a check has lasted, and returns whether the check's result can begin or end alerts. `step` is
+    /// the longest usual time between two polls.
     fn count_problems<'a>(
         &mut self,
         check: &'static Check,
@@ -116,7 +117,8 @@ impl AlertTracker {
             tracked.add_unknown(hold, now);
             return Outcome::Undecided;
         }
-        // A check that confirms its problem by a second poll is clear in the first one.
+        // The first clear result after an unknown one ends no alert. A check that needs two polls to confirm its problem is clear in the
+        // first of them, even if the problem goes on.
         if was_unknown && result.state == CheckState::Clear && !tracked.due.is_empty() {
             return Outcome::Undecided;
         }
@@ -144,7 +146,7 @@ impl AlertTracker {
         if result.check.causes.reports_failed_nodes {
             for (place, finding) in &places.findings {
                 let is_due = tracked.due.contains_key(&(result.severity, place.clone()));
-                // A failover that ends the finding shows in the next poll.
+                // The alert covers the node until the next poll, because a failover that ends the finding is seen only then.
                 self.reported_nodes.add(finding, is_due.then(|| now.plus(step)));
             }
         }
@@ -177,7 +179,7 @@ impl AlertTracker {
         alerts
     }
 
-    /// The alerts that are due, in the form in which their end is reported.
+    /// Lists the alerts that are due now, but with `is_due` set to false, so that the caller can report them as ended.
     pub(super) fn list_due_as_ended(&self) -> impl Iterator<Item = Alert> {
         let checks = self.checks.iter().filter_map(|(code, tracked)| Some((find_check(code)?, tracked)));
         checks.flat_map(|(check, tracked)| tracked.due.keys().map(move |key| new_ended_alert(check, key)))
@@ -199,7 +201,8 @@ impl AlertTracker {
     }
 }
 
-/// Whether a result neither starts nor ends an alert. An exporter that gets no reply must not end the alert of its partner.
+/// Whether a result neither starts nor ends an alert. `is_blind` means that no node has replied. Such an exporter must not end an alert
+/// that a second exporter of the cluster still reports.
 fn is_undecided(result: &CheckResult, view: &ClusterView, is_blind: bool) -> bool {
     match result.state {
         CheckState::Unknown(_) => is_blind || !result.check.lacks_settings(view),

@@ -1,7 +1,7 @@
 //! The text of an alert that outlasts its problem: what has ended, for how long clients were affected, and what else was open.
 //!
-//! A resolved message has the last text of its alert. A message can also be sent while the alert still fires, so the text does not call it
-//! resolved. It can be sent an hour later, so it has only facts about the past, and never states that nothing is open.
+//! A resolved notification shows the last text of its alert. But the same text can be sent while the alert still fires, so it does not use
+//! the word "resolved". It can also be sent an hour later, so it has only facts about the past, and never states that no problem is open.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -57,7 +57,7 @@ pub(super) struct Problem {
     last_seen: MonotonicTime,
     /// The first poll that did not show the problem after it was last seen.
     ended_at: Option<MonotonicTime>,
-    /// Whether the replies have shown the end of the problem. A node that falls silent later does not put it in doubt.
+    /// Whether the replies have proven that the problem ended. It stays true if one of the problem's nodes stops replying later.
     is_end_seen: bool,
     /// The other problems that the text names, and when they were found open.
     others: Option<(String, MonotonicTime)>,
@@ -115,7 +115,7 @@ impl Problem {
     ) -> Parts {
         let own = results.iter().filter(|result| result.check.is(self.check));
         let findings = Vec::from_iter(own.flat_map(|result| result.state.findings()));
-        // The name of a shard can change while its problem lasts.
+        // A finding about the same nodes may be this problem in another place, because the name of a shard can change.
         let has_moved =
             findings.iter().any(|it| it.list_members(view).any(|node| self.nodes.contains(&node.id)));
         let silent = self.list_silent_nodes(view);
@@ -155,9 +155,10 @@ impl Problem {
         Parts::new(&headline, &sentences.join(" "), &[])
     }
 
-    /// A sentence about the open problems, with a time at which they were open. That time stays until they change, and so does the series.
+    /// Writes a sentence that names the other open problems, with a time at which they were open. The time is updated only when these
+    /// problems change, because each new text is a new series in Prometheus.
     fn describe_others(&mut self, open: &[RootProblem], view: &ClusterView) -> Option<String> {
-        // A finding about past events can outlast its alert.
+        // The problem itself is left out. Its finding can still be open after its alert, if it sums up past events.
         let others = open.iter().filter(|other| !other.check.is(self.check) || other.subject != self.subject);
         let open = name_problems(others);
 
@@ -172,7 +173,8 @@ impl Problem {
         Some(format!("Open at {}: {open}.", view.format_time(*at)))
     }
 
-    /// The nodes whose silence may only hide the problem. Whether slots are served shows without their former owner.
+    /// Lists the problem's nodes that do not reply, because the problem may go on unseen there. The list is empty if the problem's slots
+    /// are served again, since that proves the end without these nodes. This exception does not apply to a split brain.
     fn list_silent_nodes<'a>(&self, view: &'a ClusterView) -> Vec<&'a str> {
         let is_served = self
             .subject
@@ -187,7 +189,8 @@ impl Problem {
         nodes.filter(|node| !node.is_up()).map(|node| &*node.label).collect()
     }
 
-    /// The title of the group if the problem has ended for all its nodes. `findings` are the present ones of the check.
+    /// Chooses the title of the text about the end. A problem that was part of a group is named after the group once it has ended on all
+    /// nodes of the group. `findings` are the present findings of the check.
     fn choose_title(&self, findings: &[&Finding], view: &ClusterView) -> String {
         let Some(group) = &self.group else { return self.title.clone() };
         let is_left =
@@ -204,7 +207,7 @@ impl Problem {
     }
 }
 
-/// A sentence about why a problem may have outlasted its finding.
+/// Writes a sentence on why the problem may go on although its finding has closed: a changed limit, or nodes that do not reply.
 fn describe_doubt(changed_key: Option<&str>, silent: &[&str]) -> Option<String> {
     let reason = match changed_key {
         Some(key) => format!("{key} was changed in the exporter's configuration"),

@@ -1,16 +1,16 @@
 //! Keeps findings about fluctuating values from opening and closing with each poll. A check marks such a finding with a
 //! [`Fluctuation`].
 //!
-//! The finding opens when enough polls in a row have shown it. Until then its check is unknown. It opens at once if it is a P1, if its
-//! alert is due, or if it may be older than the first result of its check. It closes with the first poll that does not show it. But
-//! if it has returned before, it stays open for a minute after each poll that shows it. A poll in which the problem is so bad that
-//! its finding has no such mark confirms it, too.
+//! Such a finding opens when enough polls in a row have shown it. Until then its check is unknown. It opens at once if it is a P1, if its
+//! alert is due, or if it may be older than the first result of its check. It closes with the first poll that does not show it. But if it
+//! has returned before, it stays open for a minute after each poll that shows it. A finding without the mark, which a check reports for a
+//! value far beyond its limit, confirms the problem at once.
 //!
-//! Alerts are decided before this, so their holds count only the polls that show a problem, and all of these polls.
+//! Alerts are decided before this smoothing, so their holds count exactly the polls that show a problem.
 //!
-//! A present value needs 6 polls in a row, or all polls of 25 seconds. A rate stays high after a burst. So it needs 6 polls only
-//! while it goes on in the last poll, and otherwise 18 polls, or all polls of 85 seconds. A finding from captures opens at once,
-//! because no further poll can follow.
+//! A finding about a current value needs 6 polls in a row, or all polls of 25 seconds. A rate stays high for a while after a burst. So a
+//! finding about a rate needs 6 polls only if the events went on in the last poll, and otherwise 18 polls, or all polls of 85 seconds. A
+//! finding from captures opens at once, because no further poll can follow.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -85,7 +85,8 @@ impl FluctuatingFindings {
         let mut open = Vec::new();
         let mut unconfirmed = None;
 
-        // Most findings have the same subject as before. Taking these first leaves few problems to compare with each finding.
+        // Match findings to problems by their exact subject first. Most match, which leaves few problems for the slower search for
+        // overlapping nodes.
         let keys = Vec::from_iter(findings.iter().map(|finding| finding.subject.key()));
         let same = Vec::from_iter(keys.iter().map(|key| absent.remove(key)));
         for (finding, key, same) in itertools::izip!(findings, keys, same) {
@@ -98,7 +99,8 @@ impl FluctuatingFindings {
                 continue;
             };
 
-            // A check can have a result in the first poll, but no rate.
+            // A finding may be older than the exporter if no earlier poll could have shown it. A rate first shows in the second poll, even
+            // if its check had a result in the first.
             let may_be_old =
                 is_first_result || (fluctuation.is_rate() && self.polls <= FIRST_POLL_WITH_RATES);
             let mut problem =
@@ -174,7 +176,8 @@ impl FluctuatingProblem {
     }
 }
 
-/// Takes the problems that a finding continues, although nodes have joined or left its subject.
+/// Removes and returns the problems that `finding` continues although its subject has changed: those with the same situation and at least
+/// one node in common.
 fn take_overlapping(
     problems: &mut BTreeMap<String, FluctuatingProblem>,
     finding: &Finding,
@@ -188,7 +191,8 @@ fn take_overlapping(
     overlapping.into_values().collect()
 }
 
-/// Whether the alert of a finding is due. An alert about several nodes names none of them.
+/// Whether the alert of a finding is due. An alert without a node label counts for every finding of its check, because alerts about several
+/// nodes have none.
 fn is_due(code: &str, finding: &Finding, alerts: &[Alert]) -> bool {
     let mut due = alerts.iter().filter(|alert| alert.is_due && alert.check == code);
     due.any(|alert| alert.place.node.is_empty() || finding.subject.nodes.contains(&alert.place.node))

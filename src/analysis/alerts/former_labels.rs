@@ -24,7 +24,7 @@ pub(super) struct FormerLabels {
 }
 
 impl FormerLabels {
-    /// Adds the labels of a poll. `due` are the alerts that were due before it.
+    /// Stores the labels of a poll. If they have changed, the `due` alerts are remembered as ended under the previous labels.
     pub(super) fn update(
         &mut self,
         labels: &ClusterLabels,
@@ -38,8 +38,8 @@ impl FormerLabels {
         self.ended.retain(|it| it.labels != *labels && now.duration_since(it.ended_at) < REPORTED_AFTER_END);
     }
 
-    /// The former alerts to report next to the present `alerts`. A former alert waits while its check has no decision, because the
-    /// rules would read it as the end of the problem.
+    /// Lists the alerts to report as ended under former labels. An alert is left out while its check has no entry in the present `alerts`,
+    /// because the Prometheus rules would then read it as the end of the problem itself.
     pub(super) fn list_ended(&self, alerts: &[Alert]) -> Vec<FormerAlert> {
         let ended = self.ended.iter();
         ended.filter(|former| alerts.iter().any(|alert| alert.check == former.alert.check)).cloned().collect()

@@ -1,4 +1,4 @@
-//! For how long a problem has been there: in one piece, and in total with its interruptions.
+//! Measures how long a problem has lasted, both without interruption and in total, and whether that completes the hold of its alert.
 
 use std::time::Duration;
 
@@ -88,7 +88,7 @@ impl ProblemTimes {
         self.spans.retain(|(_, end)| now.duration_since(*end) <= window_of(hold));
     }
 
-    /// Leaves out the time for which the exporter did not run.
+    /// Moves all periods forward by the `absence` of the exporter, so that this time counts neither as a problem nor as an interruption.
     pub(super) fn skip(&mut self, absence: Duration) {
         for (start, end) in &mut self.spans {
             *start = start.plus(absence);
@@ -100,7 +100,7 @@ impl ProblemTimes {
         self.is_there &= self.last_seen().is_some_and(|seen| now.duration_since(seen) <= MAX_GAP);
     }
 
-    /// The last poll that showed the problem; `None` if it no longer counts.
+    /// The last poll that showed the problem; `None` if that poll is too old to count towards a hold.
     pub(super) fn last_seen(&self) -> Option<MonotonicTime> {
         self.spans.last().map(|(_, end)| *end)
     }
@@ -157,7 +157,7 @@ impl ProblemTimes {
     }
 }
 
-/// The time in which interrupted problems add up.
+/// Returns the length of the sliding window in which the periods of an interrupted problem add up.
 fn window_of(hold: Hold) -> Duration {
     match hold.default_severity {
         Severity::P1 => PAGE_WINDOW.max(hold.time * 2),

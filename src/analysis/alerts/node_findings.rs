@@ -13,8 +13,8 @@ use rce_cluster::model::time::MonotonicTime;
 use rce_diagnosis::advice::Causes;
 use rce_diagnosis::checks::CheckResult;
 
-/// The most rows with a headline of their own, which makes a new series whenever it changes. Beyond this limit, a node has only its most
-/// urgent finding, with the summary of the check.
+/// Maximum number of rows that show the headline of their finding. It is limited because each change of a headline makes a new series.
+/// Beyond the limit, a node gets only one row, for its most urgent finding, with the fixed summary of the check.
 const MAX_HEADLINES: usize = 200;
 
 #[derive(Clone, Debug)]
@@ -28,7 +28,7 @@ pub struct NodeFinding {
     pub headline: Arc<str>,
 }
 
-/// The recent headlines, by check and node. They change as rarely as the texts of the problems.
+/// Caches the headlines by check and node, so that they change as rarely as the texts of the open problems.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct NodeFindings(BTreeMap<(&'static str, Arc<str>), CachedHeadline>);
 
@@ -133,7 +133,8 @@ fn list_by_urgency<'a>(results: &'a [CheckResult], view: &'a ClusterView) -> Vec
     all
 }
 
-/// The nodes that a finding names, or else those of its shard. The carrier of a group also has the nodes of the group.
+/// Lists the nodes that get a row for a finding: those that it names, or else those of its shard. The finding that represents a group is
+/// also listed for all nodes of the group.
 fn list_nodes<'a>(finding: &Finding, view: &'a ClusterView) -> Vec<&'a Member> {
     let mut nodes = Vec::from_iter(finding.list_members(view));
     if let Some(shard) = finding.subject.shard_in(view) {
@@ -141,7 +142,7 @@ fn list_nodes<'a>(finding: &Finding, view: &'a ClusterView) -> Vec<&'a Member> {
         if finding.subject.nodes.is_empty() {
             nodes.extend(members.filter(|node| *node.shard == *shard));
         } else if finding.subject.slots.is_some() {
-            // The finding about a dead shard names only the owner of its slots.
+            // The finding about a dead shard names only the owner of its slots, so the shard's other dead nodes are added.
             nodes.extend(members.filter(|node| !node.is_up() && *node.shard == *shard));
         }
     }

@@ -11,7 +11,7 @@ use rce_cluster::model::finding::{CheckState, Severity, Subject};
 use rce_cluster::model::time::MonotonicTime;
 use rce_diagnosis::checks::{CheckResult, find_check};
 
-/// Polls that checks need after a start until they find all that they found before.
+/// Number of polls after a start in which findings from the state file stay open unseen. Checks need that many polls to find them again.
 const POLLS_TO_CONFIRM: u32 = 3;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -26,7 +26,7 @@ struct TrackedFinding {
 pub(crate) struct FindingTracker {
     #[serde(with = "rce_cluster::model::stored::pairs")]
     open: BTreeMap<(Cow<'static, str>, String), TrackedFinding>,
-    /// Polls for which a stored finding stays open without being seen.
+    /// Number of remaining polls in which a finding from the state file stays open although no check reports it.
     #[serde(skip)]
     polls_to_confirm: u32,
 }

@@ -14,8 +14,8 @@ use rce_cluster::model::time::MonotonicTime;
 use rce_diagnosis::advice::Step;
 use rce_diagnosis::checks::CheckResult;
 
-/// For how long the text of a new problem is renewed when only its quantities change. When a problem begins, its quantities have only
-/// just reached their limits.
+/// For how long after the start of a problem its text is rewritten even if only its numbers have changed. The first numbers are only just
+/// beyond their limits, and would understate the problem.
 pub(super) const NEW_FOR: Duration = Duration::from_secs(600);
 
 /// A firing check, described by one of its findings.
@@ -45,7 +45,7 @@ struct ProblemText {
     compared_at: MonotonicTime,
 }
 
-/// What selects the steps of a text. If that changes, the text is written again at once.
+/// The facts that determine the steps of a text. If one of them changes, the text is rewritten at once.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Topic {
     subject: String,
@@ -114,7 +114,7 @@ impl ProblemTexts {
             let (_, timeless) = description.write(false);
             timeless.with_others(others)
         } else {
-            // A check with a lower limit has the same sentence as its cause.
+            // A check of the same value with a lower limit has the same headline as its cause. Its title is shown instead.
             let is_repeated = finding.headline == cause_finding.headline;
             let summary = if is_repeated {
                 &(result.check.write_title(finding, poll.view) + ".")

@@ -20,7 +20,7 @@ pub(super) struct ReportedNodes {
 }
 
 impl ReportedNodes {
-    /// Begins a poll, and forgets the failures that no finding is about any more.
+    /// Begins a poll. Forgets each failure that is older than an hour, unless a finding still reports a consequence of it.
     pub(super) fn start_poll(&mut self, results: &[CheckResult], now: MonotonicTime) {
         /// The shortest time for which a failure is remembered. It covers the first polls after a start, which report no failover.
         const MIN_AGE: Duration = Duration::from_secs(3600);
@@ -32,7 +32,8 @@ impl ReportedNodes {
         });
     }
 
-    /// Adds a finding about failed nodes. If its alert is due, that covers a failover up to `told_until`.
+    /// Records the nodes of a finding as failed. `told_until` is set if the finding's alert is due: a failover up to that time then gets no
+    /// alert of its own.
     pub(super) fn add(&mut self, finding: &Finding, told_until: Option<MonotonicTime>) {
         for label in &finding.subject.nodes {
             self.failed.insert(Arc::clone(label));

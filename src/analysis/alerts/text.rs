@@ -39,12 +39,12 @@ pub(super) struct AlertText {
     /// When the text was last compared with a new one, whether it changed or not.
     renewed_at: MonotonicTime,
     problem: Problem,
-    /// The text after the problem, and when it was written.
+    /// The text about the end of the problem, and when it was last written.
     end: Option<(Arc<Message>, MonotonicTime)>,
     /// Since when there is a text about the end.
     end_since: Option<MonotonicTime>,
-    /// Whether the problem has returned after a text about its end. The next such text then waits, so that a flapping problem makes
-    /// few series.
+    /// Whether the problem has returned after a text about its end. The next such text then waits for the whole `TIME_UNTIL_END`, so that a
+    /// flapping problem makes few series.
     has_returned: bool,
 }
 
@@ -83,8 +83,8 @@ impl AlertText {
         self.end_since.is_some_and(|since| now.duration_since(since) < TIME_WITH_END)
     }
 
-    /// Writes the text again if it is old enough. If its steps might now delete the last copy of some keys, the alert has no text
-    /// until then.
+    /// Updates the text in a poll that shows the problem, at most once a minute. If the steps of the old text might now delete the last
+    /// copy of some keys, the alert has no text until that minute is over.
     ///
     /// A text with the steps of a cause is written again as soon as no cause is left, because the alert is then sent with that text.
     pub(super) fn renew(&mut self, description: &Description<'_>) {
@@ -116,7 +116,8 @@ impl AlertText {
         }
     }
 
-    /// Follows a poll that does not show the problem. The alert outlasts its problem by `time_after_end`.
+    /// Updates the text in a poll that does not show the problem: after a short wait, it changes to the text about the end.
+    /// `time_after_end` is how long the alert stays due after its problem.
     pub(super) fn tell_end(&mut self, poll: &TextSources<'_>, time_after_end: Duration) {
         let now = poll.view.polled_at;
         let unseen = self.problem.add_poll_without(now);

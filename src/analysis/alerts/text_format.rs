@@ -2,8 +2,8 @@
 //!
 //! The rules copy the parts of a [`Message`] from the labels of `rediscluster_alert_text`, and the templates print them.
 //!
-//! The templates of 0.8.0 and earlier take the whole text apart. So only a step begins with [`FIRST_STEP`] or [`NEXT_STEP`], and
-//! backquotes enclose code. Names from servers cannot imitate either.
+//! The templates of 0.8.0 and earlier parse the whole text instead. So only a step may begin with [`FIRST_STEP`] or [`NEXT_STEP`], and
+//! backquotes may only enclose code. Names that come from servers are cleaned so that they cannot imitate these marks.
 
 use std::sync::Arc;
 
@@ -14,8 +14,8 @@ use rce_cluster::model::plural::format_count;
 use rce_cluster::model::text_encoding::is_invisible;
 use rce_diagnosis::advice::{self, Step};
 
-/// Maximum length of each label, in bytes. A longer label than the limit of a Prometheus server fails the whole scrape,
-/// and the limit of Azure's is 1023.
+/// Maximum length of each label, in bytes. A label that exceeds the limit of a Prometheus server fails the whole scrape, and Azure's
+/// managed Prometheus has a limit of 1023.
 const MAX_LENGTH: usize = 1000;
 /// Maximum length of the part before the steps.
 const MAX_SUMMARY_LENGTH: usize = 700;
@@ -47,7 +47,7 @@ pub struct Message {
     /// Whether the message is about the worst due alert of its check. A notification about several alerts has the headline of that
     /// message.
     pub is_worst: bool,
-    /// All sentences and as many whole steps as fit into two labels, with a line end between these.
+    /// The whole text: all sentences, and as many complete steps as fit into two labels. A line end separates the two labels.
     pub(super) whole: Arc<str>,
 }
 
@@ -71,7 +71,8 @@ pub(super) struct Parts {
 }
 
 impl Parts {
-    /// Keeps as many whole steps as fit: half a command, or half of the commands of a step, can do harm.
+    /// Builds the parts of a text within the length limits. Only whole steps are kept, because half a command, or half of the commands of a
+    /// step, can do harm.
     pub(super) fn new(headline: &str, details: &str, steps: &[Step]) -> Self {
         let first = steps.first();
         let steps = steps.iter().zip(1..).map(|(step, number)| format_step(number, step));
@@ -81,7 +82,8 @@ impl Parts {
             MAX_LENGTH.saturating_sub(steps.first().map_or(0, |first| measure(first)) + MORE_STEPS.len());
         let limit = if room < MIN_SUMMARY_LENGTH { MAX_SUMMARY_LENGTH } else { room.min(MAX_SUMMARY_LENGTH) };
 
-        // Only names of hundreds of bytes make a headline exceed the limit, which would fail the scrape.
+        // The headline is shortened too, because a label over the limit fails the scrape. That happens only with names of hundreds of
+        // bytes.
         let summary = shorten(&clean_sentences(format!("{headline} {details}").trim_end()), limit);
         let headline = shorten(&clean_sentences(headline), limit);
 
@@ -162,22 +164,22 @@ fn format_words(step: &Step) -> String {
     replace_control_characters(&hide_step_marks(&advice::to_plain_text(&step.text))).into_owned()
 }
 
-/// Joins the words of a step and its commands. If one command would break the format, they are only on the status page: to change
-/// the command would make it wrong.
+/// Joins the words of a step and its commands. If a command contains a backquote or looks like the start of a step, all commands are left
+/// out, and the text refers to the status page. Escaping the command would make it wrong.
 fn join_commands(step: &Step, separator: char) -> String {
     let mut text = format_words(step);
     if step.commands.iter().any(|it| it.line.contains('`') || hide_step_marks(&it.line) != it.line) {
         return text + WITHOUT_COMMANDS;
     }
-    // An entry without a command line only names the host of the step. After a command, it would read as the place to run that
-    // command.
+    // An entry without a command line only names the host of the step. It is left out if the step has commands, because it would read as
+    // the place to run the command before it.
     let has_line = step.commands.iter().any(|command| !command.line.is_empty());
     let shown = step.commands.iter().filter(|command| !has_line || !command.line.is_empty());
     for (index, command) in shown.enumerate() {
         let comment = format!("({})", replace_control_characters(&hide_step_marks(&command.comment)));
         let is_caution = advice::is_caution(&command.comment);
 
-        // On the line of the previous command, a caution would read as that command's.
+        // A caution comes before its command, and starts a new line so that it does not seem to belong to the previous command.
         if is_caution {
             text.push(if index == 0 { ' ' } else { separator });
             text += &comment;

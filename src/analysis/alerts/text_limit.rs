@@ -1,4 +1,4 @@
-//! Limits the number of alerts with a text. Those that Alertmanager sends come first, and each check gets its share.
+//! Limits the number of alerts that have a text. Alerts that Alertmanager will send keep their texts first, and the checks take turns.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -7,7 +7,8 @@ use std::time::Duration;
 
 use rce_diagnosis::checks::{CHECKS, Check, find_check};
 
-/// How long every alert stays due after its problem: one scrape a minute sees it, and a problem that returns notifies once.
+/// The shortest time for which an alert stays due after its problem. Prometheus then sees the alert even if it scrapes only once a minute,
+/// and a problem that returns quickly notifies only once.
 const MIN_TIME_AFTER_END: Duration = Duration::from_secs(60);
 
 /// How much longer a cause stays due than the alerts that it explains.

@@ -48,12 +48,14 @@ impl WorstFindings {
     }
 }
 
-/// A key that sorts the findings which carry a group first, and then those which guard a last copy, whatever their magnitudes.
+/// Returns a sort key that takes precedence over the magnitude. Findings that represent a group come first, then those that warn of losing
+/// the last copy of keys.
 fn rank_kind(finding: &Finding) -> impl Ord + use<> {
     (!finding.carries_group, !finding.guards_last_copy)
 }
 
-/// Moves the previous worst finding back to the front of the sorted findings, unless the first one may replace it.
+/// Keeps the previous worst finding at the front of the sorted `findings`, unless the first one is clearly worse and the last change is at
+/// least a minute ago. Returns the finding that is now the worst.
 fn settle_first(findings: &mut [Finding], previous: Option<Worst>, now: MonotonicTime) -> Option<Worst> {
     let first = findings.first()?;
     let new = Worst { subject: first.subject.key(), replaced_at: None };
@@ -79,8 +81,8 @@ fn settle_first(findings: &mut [Finding], previous: Option<Worst>, now: Monotoni
     Some(previous)
 }
 
-/// Marks the text of the worst due alert of each check. Findings that another one explains come last, because their alerts may be
-/// inhibited.
+/// Sets `is_worst` in the message of the worst due alert of each check. A finding that another finding explains is chosen last, because its
+/// alert may be inhibited.
 pub(super) fn mark_worst_alerts(alerts: &mut [Alert], poll: &TextSources<'_>) {
     for result in poll.results {
         let mut messages = BTreeMap::new();

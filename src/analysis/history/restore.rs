@@ -1,9 +1,9 @@
 //! Turns a history into a [`SavedState`], and continues with such a state.
 //!
-//! A state belongs to the cluster that has its node ids, whatever the name of that cluster. The state is used when nodes with most of
-//! these ids reply, and dropped when other nodes reply. After a short absence with the same seeds it is used at once, because the
-//! nodes may all be down, or may have lost their ids. Its incidents are always used, unless it was saved under another name: nothing
-//! of such a state is used before the ids match.
+//! A state belongs to the cluster that has its node ids, whatever the name of that cluster. The state is used when nodes with most of these
+//! ids reply, and dropped when other nodes reply. After a short absence with the same seeds it is used at once, because the nodes may all
+//! be down, or may have lost their ids. The incidents of a state are always used. The exception is a state that was saved under another
+//! cluster name: nothing of it is used before the ids match.
 //!
 //! A state is from the future if the wall clock is behind, as it can be on another host. Its times are then moved back, as if its
 //! last poll had just ended. Its real age is not known. So if the clock is an hour behind, the state loses the same facts as a state
@@ -26,11 +26,11 @@ const MAX_AGE: Duration = Duration::from_secs(86_400);
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct RestoreProgress {
-    /// Whether the last view only lists the members of the state.
+    /// Whether `last_view` was built from the members in the state, and is not the result of a poll.
     is_view_stored: bool,
     /// The node ids of the state, ascending. They are kept until the nodes that reply show whether the state is theirs.
     unconfirmed_ids: Option<Vec<NodeId>>,
-    /// The state, if it is not used before its node ids are confirmed.
+    /// The state, while it waits for replies that confirm its node ids.
     waiting: Option<Box<SavedState>>,
     /// How far the last poll of the state was in the future.
     clock_error: Duration,
@@ -75,7 +75,8 @@ impl History {
         history
     }
 
-    /// A history that continues with a state as soon as nodes reply with its ids. Until then it has only their addresses.
+    /// Creates a history from a state that was saved under another cluster name. The state is used as soon as nodes reply with its ids.
+    /// Until then the history has only the addresses of its members.
     #[doc(hidden)]
     pub fn from_state_of_other_name(mut state: SavedState, seeds: &[Target], now: MonotonicTime) -> Self {
         let mut history = Self::default();
@@ -91,7 +92,7 @@ impl History {
         history.restore.unconfirmed_ids = Some(state.list_node_ids());
         let members = std::mem::take(&mut state.members);
 
-        // With other seeds, or after a long time, the stored addresses may lead to a cluster that is no longer meant.
+        // The stored addresses are used only with the same seeds and a recent state. Otherwise they may lead to another cluster.
         let has_same_seeds = seeds.iter().any(|seed| state.seeds.contains(seed));
         if has_same_seeds && age <= MAX_AGE {
             history.last_view = Some(Arc::new(ClusterView::from_members(members, state.polled_at)));
@@ -130,7 +131,8 @@ impl History {
                 let absence = view.polled_at.duration_since(state.polled_at);
                 self.resume(*state, absence);
             }
-            // A state without ids was saved while no node was known, and says nothing about another cluster.
+            // The state is already in use but belongs to other nodes, so it is dropped. A state without ids is kept: it was saved while no
+            // node was known, so it cannot be that of another cluster.
             None if !is_same && !ids.is_empty() => {
                 self.trackers = Default::default();
                 self.alerts = Default::default();

@@ -68,7 +68,7 @@ struct Head {
 
 #[derive(Deserialize)]
 struct File<'a> {
-    /// The checksum of the text of `state`. One wrong digit in the state could be reported as a data loss.
+    /// The checksum of the JSON text of `state`. Without it, one wrong digit in the state could be reported as a loss of keys.
     crc32: u32,
     #[serde(borrow)]
     state: &'a RawValue,
@@ -83,7 +83,8 @@ pub struct StateIdentity {
 }
 
 impl StateIdentity {
-    /// Reads only the values that identify a state, and does not test the others. Returns `None` if the bytes are no state file.
+    /// Reads only the values that identify a state, and verifies neither the other values nor the checksum. Returns `None` if the bytes are
+    /// not a state file.
     pub fn from_bytes(bytes: &[u8]) -> Option<Self> {
         #[derive(Deserialize)]
         struct PartialFile {
@@ -125,7 +126,8 @@ impl SavedState {
         Ok(bytes)
     }
 
-    /// Writes the content of the file piece by piece, with the checksum at its end. The allocator would keep the memory of a whole text.
+    /// Streams the content of the file to `out`, with the checksum at its end. The text is not built in memory first, because the allocator
+    /// would keep that memory afterwards.
     pub fn write_to(&self, out: &mut dyn Write) -> io::Result<()> {
         write!(out, r#"{{"version":{VERSION},"state":"#)?;
         let mut state = BufWriter::new(CrcWriter::new(&mut *out));
@@ -167,8 +169,8 @@ impl SavedState {
         Self::from_shifted_text(file.state, -i64::try_from(by.as_micros()).unwrap_or(i64::MAX))
     }
 
-    /// Reads a state with `micros` microseconds added to its times. The state goes through text again, because serde would compile all its
-    /// types a second time for a `Json` value.
+    /// Parses a state with `micros` microseconds added to all its times. The shifted JSON is turned into text before it is parsed, because
+    /// deserializing from a `Json` value would compile the serde code of all types a second time.
     fn from_shifted_text(state: &RawValue, micros: i64) -> serde_json::Result<Self> {
         let mut json: Json = serde_json::from_str(state.get())?;
         shift_times(&mut json, micros);

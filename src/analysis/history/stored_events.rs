@@ -1,4 +1,4 @@
-//! The event log as it is stored. The code of a check is a text in a file, and a row of the table in memory.
+//! The form of the event log in a state file. Events name their check by its code, which is looked up in the table of checks on loading.
 //!
 //! Version 0.4.0 discards a file with an unknown variant of [`StoredEvent`], so that enum never changes. A new kind of event is a new
 //! field of [`AddedEvent`].
@@ -59,7 +59,8 @@ enum StoredEvent {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct AddedEvents(Vec<(MonotonicTime, AddedEvent)>);
 
-/// An event of which one field is set. It is no enum, so that a version that lacks its kind skips it.
+/// An event of a kind that was added after version 0.4.0. Exactly one field is set. It is a struct and not an enum, so that a version that
+/// does not know the kind skips the event instead of failing.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 struct AddedEvent {
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -68,7 +69,7 @@ struct AddedEvent {
     keys_evicted: Option<MassEviction>,
 }
 
-/// Divides the events of a log between the two lists.
+/// Converts an event log to its stored form: the kinds that version 0.4.0 knows, and the kinds that were added later.
 pub(super) fn store_events(log: &EventLog) -> (StoredEvents, AddedEvents) {
     let mut stored = Vec::new();
     let mut added = Vec::new();

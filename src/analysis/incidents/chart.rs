@@ -28,7 +28,8 @@ impl Chart {
         self.start.plus(self.step * self.points.len() as u32)
     }
 
-    /// Adds the share of a poll. Polls start early or late, so the share also fills a point that the previous poll has left empty.
+    /// Adds the share of failing requests in a poll. Polls start a little early or late, which can skip a point of the chart. Such a point
+    /// gets the same share, unless polls were missed.
     pub(super) fn add(&mut self, at: MonotonicTime, share: Option<f64>, interval: Duration) {
         while self.find_index(at) >= MAX_POINTS {
             let pairs = self.points.chunks(2);
@@ -49,7 +50,7 @@ impl Chart {
         self.until = at;
     }
 
-    /// Gives the points from a time up to the last poll at least this share.
+    /// Raises all points from the time `at` on to at least this share.
     pub(super) fn raise_since(&mut self, at: MonotonicTime, share: f64) {
         let first = self.find_index(at);
         for point in self.points.iter_mut().skip(first) {

@@ -13,10 +13,10 @@ use rce_cluster::model::finding::Severity;
 use rce_cluster::model::plural::format_count;
 use rce_cluster::model::time::MonotonicTime;
 
-/// Age from which the findings of a check no longer keep an incident open for those of other checks.
+/// Age after which the findings of a check count as old. New findings of other checks do not join an incident because of old findings.
 const MAX_JOINING_AGE: Duration = Duration::from_secs(3600);
 
-/// Number of shards beyond which findings count as being in all of them.
+/// Maximum number of shards that are stored for a check. Beyond it, the check's findings count as being in all shards.
 const MAX_SHARDS: usize = 16;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -74,7 +74,8 @@ impl CheckPart {
         now.duration_since(self.seen.from) <= MAX_JOINING_AGE
     }
 
-    /// Follows the `present` findings of the check. Returns the time, the kind and the text of each new line of the timeline.
+    /// Updates this part with the check's `present` findings in a poll. Returns the new lines for the timeline, each as time, kind and
+    /// text.
     pub(super) fn follow(
         &mut self,
         present: &[&UrgentFinding<'_>],

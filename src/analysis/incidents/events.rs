@@ -1,4 +1,4 @@
-//! Adds to an incident what has happened next to its findings: the events of the log.
+//! Copies events from the event log, such as failovers and reshards, into the timeline of an incident.
 
 use super::PollFacts;
 use super::incident::{Incident, MAX_CHANGES, MAX_EVENTS};

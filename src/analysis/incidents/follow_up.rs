@@ -18,7 +18,7 @@ pub struct FollowUp {
     pub check: Box<str>,
     /// Since when the finding of the step was open.
     pub(super) since: MonotonicTime,
-    /// The last poll in which the step was read.
+    /// The last poll in which a finding had this step.
     pub at: MonotonicTime,
     /// Whether no open finding has the step any more.
     pub(super) is_due: bool,
@@ -34,7 +34,8 @@ pub struct FollowUp {
 }
 
 impl FollowUp {
-    /// Keeps all commands of a step or none, because a part of them can do harm.
+    /// Converts a step of a finding to its stored form. If its commands are too long, all are left out, because running only some of them
+    /// can do harm.
     pub(super) fn new(urgent: &UrgentFinding<'_>, marked: &MarkedStep, at: MonotonicTime) -> Self {
         let step = &marked.step;
         let mut text = shorten(&advice::to_plain_text(&step.text).replace('`', "")).into_string();

@@ -1,6 +1,7 @@
 //! The steps that may remain when their finding has ended, such as a restore, or setting a value back.
 //!
-//! The servers show holds, links and settings, so such steps are kept only while they help. Saves and restores leave no trace there.
+//! The replies of the servers show sync delays (*holds*), replication links and settings. So a step that changes one of these is marked as
+//! done once the replies show that. Saves and restores leave no trace in the replies, so they are never marked as done.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,28 +16,29 @@ use rce_cluster::model::time::MonotonicTime;
 use rce_cluster::shard;
 use rce_diagnosis::advice::{Causes, EffectKind, MarkedStep};
 
-/// Number of steps in a record, and of the findings whose steps are read in one poll.
+/// Maximum number of steps in the record of an incident, and of findings whose steps are read in one poll.
 const MAX_STEPS: usize = 12;
 
 /// Time after which the steps of unchanged findings are read again.
 const RENEWAL_TIME: Duration = Duration::from_secs(15);
 
-/// Time for which the status page must show a step before somebody can have followed it. A repair causes such brief
-/// findings itself, and their steps would name files that nobody has saved.
+/// Time for which the status page must show a step before the step is kept, because nobody can have followed it sooner. A repair itself
+/// causes brief findings, and their steps would name files that nobody has saved.
 const MIN_TIME_SHOWN: Duration = Duration::from_secs(12);
 
-/// Time after the end of a finding in which one of its steps can turn out not to be done. Settings are read only once a minute.
+/// For how long after its finding a step that seems done is still verified. Settings are read only once a minute, so the first replies may
+/// be outdated.
 const TIME_TO_SETTLE: Duration = Duration::from_secs(150);
 
-/// Time after its finding for which the status page has a step. The record keeps the step for longer.
+/// For how long after its finding the status page shows a step. The record of the incident keeps the step for longer.
 const TIME_ON_PAGE: Duration = Duration::from_secs(86_400);
 
 /// The steps of one incident, oldest first.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct FollowUps {
     steps: Arc<Vec<FollowUp>>,
-    /// The saves, holds and reconnects that prepare the end of a split brain. Each comes with the losing primaries that its list of
-    /// steps names, and is removed when one of them has synced.
+    /// The steps that prepare the end of a split brain: saving keys, delaying full syncs and reconnecting nodes. Each is stored with the
+    /// ids of the losing primaries, and is removed when one of them has begun to sync from the winner.
     #[serde(default)]
     preparations: Arc<Vec<(FollowUp, Vec<NodeId>)>>,
     /// Whether steps were left out because of the limit.
@@ -67,18 +69,18 @@ impl FollowUps {
         steps.filter(|step| step.is_due && now < step.at.plus(TIME_ON_PAGE)).collect()
     }
 
-    /// The primaries whose holds a step sets, or has yet to end.
+    /// Lists the primaries on which a step delays full syncs, or has yet to remove that delay.
     pub(super) fn list_holders(&self) -> impl Iterator<Item = NodeId> {
         let steps = self.offered.iter().chain(self.steps.iter().filter(|step| !step.is_done));
         steps.flat_map(|step| &step.effect.holders).copied()
     }
 
-    /// Whether the servers can still show that a step is done.
+    /// Whether any step can still change its state, so that further polls must be compared with it.
     pub(super) fn needs_polls(&self, now: MonotonicTime) -> bool {
         !self.preparations.is_empty() || self.steps.iter().any(|step| is_followed(step, now))
     }
 
-    /// Follows the findings of the incident in a poll.
+    /// Updates the steps from the incident's `own` findings in a poll, and from the replies of the servers.
     pub(super) fn update(&mut self, own: &[UrgentFinding<'_>], poll: &PollFacts<'_>) {
         let now = poll.view.polled_at;
         let causes = Causes::new(poll.check_results, poll.view);
@@ -106,7 +108,7 @@ impl FollowUps {
         let view = poll.view;
         let now = poll.view.polled_at;
         let mut offered = Vec::new();
-        // The status page shows this poll until the next one.
+        // A step is visible for one interval longer than its age, because the status page shows each poll until the next one.
         let min_age = MIN_TIME_SHOWN.saturating_sub(poll.interval);
 
         for urgent in shown {
@@ -143,8 +145,8 @@ impl FollowUps {
         self.offered = Arc::new(offered);
     }
 
-    /// Keeps the steps of `list` that prepare the end of a split brain, with the claimants that the `lasting` steps name. Earlier
-    /// preparations for these nodes are removed.
+    /// Stores the steps of `list` that prepare the end of a split brain, together with the losing primaries that the `lasting` steps name.
+    /// They replace earlier preparations for these primaries.
     fn replace_preparations(
         &mut self,
         urgent: &UrgentFinding<'_>,
@@ -164,8 +166,9 @@ impl FollowUps {
         }
     }
 
-    /// Adds the steps of one list. A step that is listed already keeps its position, because a restore that overtakes a rejoin brings
-    /// back older values. A list shrinks while its nodes return, so a step never replaces one for more nodes.
+    /// Adds the `new` steps of one finding. A step that is already listed keeps its position, because a restore that runs before its rejoin
+    /// brings back older values. A step never replaces a known step for more nodes, because the steps of a finding name fewer nodes as
+    /// these return.
     fn add_steps(&mut self, new: &[FollowUp]) {
         let is_known = new.iter().all(|step| self.steps.iter().any(|known| known.includes(step)));
         for (index, step) in new.iter().enumerate() {
@@ -188,7 +191,8 @@ impl FollowUps {
         }
     }
 
-    /// Ticks off what the servers show, and removes what would do harm by now.
+    /// Marks as done the steps whose result the replies show. Removes the preparations for a split brain once a losing primary has begun to
+    /// sync or does not reply, because they could then do harm.
     pub(super) fn follow_servers(&mut self, view: &ClusterView) {
         if !view.has_reply() || !self.needs_polls(view.polled_at) {
             return;
@@ -216,7 +220,8 @@ impl FollowUps {
     }
 }
 
-/// Whether this poll can change what is known about a step.
+/// Whether a step must still be compared with the replies: they can show its result, and it is not done, or its finding ended only
+/// recently.
 fn is_followed(step: &FollowUp, now: MonotonicTime) -> bool {
     let is_visible = !step.effect.holders.is_empty() || step.effect.setting.is_some();
     is_visible && (!step.is_done || now < step.at.plus(TIME_TO_SETTLE))
@@ -226,7 +231,8 @@ fn is_claimant(id: NodeId, view: &ClusterView) -> bool {
     view.member(id).is_some_and(|node| shard::is_claimant(view, node))
 }
 
-/// Whether the loser of a split brain replies, and has not begun to copy the winner. A finding about a silent one has its own steps.
+/// Whether a losing primary of a split brain still has its own keys: it replies, and has not begun to sync from the winner. A loser that
+/// does not reply counts as false, because the finding about it has its own steps.
 fn has_own_keys(id: NodeId, view: &ClusterView) -> bool {
     let is_waiting = |node: &Member| {
         !node.is_loading() && node.link().is_some_and(|link| !link.up && link.sync_read_bytes == 0)

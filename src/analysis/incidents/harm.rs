@@ -1,8 +1,8 @@
 //! Adds up what an incident has cost clients, from poll to poll.
 //!
-//! Servers count the requests that get an error. Those to an owner that is down are estimated from its rate before the fault.
-//! Such an outage begins and ends at any time between two polls, and the load may change meanwhile. So the sum has a lower and an upper
-//! limit. A time in which the exporter saw nothing raises only the upper limit.
+//! Servers count the requests that get an error. Requests to a slot owner that is down are estimated from its request rate before the
+//! fault. Such an outage begins and ends at an unknown time between two polls, and the load may change meanwhile. So the number of failed
+//! requests has a lower and an upper limit. A time in which the exporter saw nothing raises only the upper limit.
 
 use std::time::Duration;
 
@@ -26,7 +26,7 @@ const COMPARED_TIME: Duration = Duration::from_secs(60);
 /// The seconds over which a rate of requests is measured.
 const RATE_SECONDS: f64 = 15.0;
 
-/// Number of unobserved times that are kept.
+/// Maximum number of periods in `Harm::unobserved`.
 const MAX_UNOBSERVED: usize = 10;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -63,12 +63,12 @@ pub struct Harm {
     pub unserved_seconds: f64,
     /// The highest share of the slots that were not served.
     pub unserved_share: f64,
-    /// Whether requests were held up, so that more may have failed than the figures show.
+    /// Whether replies were delayed, so that requests may have timed out without any server counting them.
     #[serde(default)]
     pub(super) may_have_timeouts: bool,
     /// Whether some time of the incident has no samples.
     pub(super) has_gaps: bool,
-    /// Whether later polls must show if the last polls had failures.
+    /// Whether the failures in the latest polls are still in doubt, so that later polls must confirm or rule them out.
     pub(super) is_undecided: bool,
     /// The times in which polls showed nothing about the service.
     #[serde(default)]
@@ -103,7 +103,8 @@ impl Harm {
         if self.requests.is_any_likely() { self.affected } else { None }
     }
 
-    /// Widens the estimate if the load after the failures differs from the load before them, on which the estimate rests.
+    /// Compares the load after the failures with the load before them, from which the failed requests were estimated. If the two differ,
+    /// the limits of the estimate are widened.
     pub(super) fn compare_load(&mut self, at: MonotonicTime, now: &ClientFailures) {
         let is_after =
             self.affected.is_some_and(|it| it.until < at && at.duration_since(it.until) <= COMPARED_TIME);
@@ -133,7 +134,7 @@ impl Harm {
         self.requests.has_unlimited_timeouts |= timeouts.are_unlimited;
     }
 
-    /// Continues at a poll whose failures do not belong to the incident.
+    /// Moves on to the poll at `at` without counting any failures, because its failures do not belong to this incident.
     pub(super) fn skip_to(&mut self, at: MonotonicTime) {
         self.last = Some((at, ClientFailures::default()));
     }
@@ -142,7 +143,7 @@ impl Harm {
         self.last.map(|(at, _)| at)
     }
 
-    /// Adds a poll that shows nothing about failures.
+    /// Adds a poll that does not show whether requests failed. After several such polls, the time is recorded as unobserved.
     pub(super) fn add_unknown(&mut self, at: MonotonicTime, interval: Duration) {
         let unseen = self.last.map_or(Duration::MAX, |(last, _)| at.duration_since(last));
         if unseen > interval * MAX_POLL_INTERVALS {
@@ -163,7 +164,7 @@ impl Harm {
         }
     }
 
-    /// Adds a period in which each poll would have shown these failures.
+    /// Counts these `failures` for a whole period, as if a poll had shown them at every `interval`.
     pub(super) fn add_period(&mut self, period: Period, failures: ClientFailures, interval: Duration) {
         if self.last_at().is_none_or(|last| last < period.from) {
             self.skip_to(period.from);
@@ -176,7 +177,7 @@ impl Harm {
         }
     }
 
-    /// Adds the time from the last sample to this one.
+    /// Adds the failures of a new sample, and estimates the harm in the time since the previous sample.
     pub(super) fn add(&mut self, at: MonotonicTime, now: ClientFailures, interval: Duration) {
         self.add_peak(&now);
         self.add_counts(&now);
@@ -236,7 +237,8 @@ impl Harm {
         self.requests.assumed += before.assumed.max(now.assumed) * seconds;
     }
 
-    /// Adds the errors in the first part of a long `span` between two samples. The counters of the servers cover only its last part.
+    /// Estimates the errors in the first part of a long `span` between two samples. The errors that the sample has counted cover only the
+    /// last part of that span.
     fn estimate_uncounted_errors(
         &mut self,
         before: &ClientFailures,
@@ -266,7 +268,8 @@ impl Harm {
         self.unserved_seconds = (self.unserved_seconds + unserved.min(longest)).max(0.0);
     }
 
-    /// Extends the time in which clients were affected. A change is placed halfway between the two samples that show it.
+    /// Extends the period in which clients were affected. If failures begin or end between two samples, that is assumed to have happened
+    /// halfway between them.
     fn add_time(
         &mut self,
         last_at: MonotonicTime,

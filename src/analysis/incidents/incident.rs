@@ -23,12 +23,12 @@ const RELAPSE: Duration = Duration::from_secs(300);
 /// Replaces `RELAPSE` for an incident that has had no alert.
 const RELAPSE_BEFORE_ALERT: Duration = Duration::from_secs(60);
 
-/// How long before the first finding the changes are listed.
+/// How far back before its first finding an incident lists events, as changes that may have caused it.
 const TIME_BEFORE: Duration = Duration::from_secs(900);
 /// How long after the last finding the events are listed.
 const TIME_AFTER: Duration = Duration::from_secs(30);
 
-/// Number of changes before the start, of events and of absences that are kept.
+/// Maximum number of events from before its start that an incident keeps. The next two limit its later events and the exporter's absences.
 pub(super) const MAX_CHANGES: usize = 15;
 pub(super) const MAX_EVENTS: usize = 60;
 const MAX_ABSENCES: usize = 10;
@@ -97,7 +97,7 @@ pub struct Incident {
     pub worst: WorstMoment,
     #[serde(default)]
     pub(super) title: Option<Title>,
-    /// What has changed together with the finding of the worst moment, or else with another one.
+    /// The metrics that rose when the finding of the worst moment opened, or else when another finding of the incident opened.
     #[serde(default)]
     pub changes: Vec<Change>,
     pub harm: Harm,
@@ -111,7 +111,7 @@ pub struct Incident {
     /// The write commands that primaries are proven to have lost.
     #[serde(default)]
     pub lost_writes: u64,
-    /// The losses that this incident counts, each known by the poll that first showed it.
+    /// The losses of keys or writes that this incident counts. Each is identified by the time of the poll that first showed it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) own_losses: Vec<MonotonicTime>,
     /// Whether another incident counts a loss that happened during this one.
@@ -123,12 +123,12 @@ pub struct Incident {
     pub follow_ups: FollowUps,
     /// The times in which the exporter did not poll.
     pub absences: Vec<Period>,
-    /// Whether it is too late for a relapse, so that the record no longer changes.
+    /// Whether the incident ended too long ago for a relapse, so that no finding can join it.
     pub(super) is_final: bool,
-    /// The rank of the incident's most urgent finding now.
+    /// The priority of the most urgent open finding, and whether that finding is harmless to clients; `None` if no finding is open.
     pub(super) rank: Option<(Severity, bool)>,
     pub(super) parts: BTreeMap<Box<str>, CheckPart>,
-    /// The first poll in which no node replied, and the harm before it, until nodes reply again.
+    /// While no node replies: the first such poll, and a copy of `harm` from before it, with which `verify_outage` corrects the harm.
     unreachable: Option<(MonotonicTime, Box<Harm>)>,
     /// The time up to which the events of the log were copied.
     pub(super) events_until: MonotonicTime,
@@ -201,7 +201,7 @@ impl Incident {
         part.add(urgent, poll.view);
     }
 
-    /// Follows the incident's own findings among those of a poll, with their alerts.
+    /// Updates the timeline, the priority and the end of the incident from its own findings in a poll, and from their alerts.
     pub(super) fn follow_findings(
         &mut self,
         findings: &[UrgentFinding<'_>],
@@ -247,13 +247,13 @@ impl Incident {
         }
     }
 
-    /// Counts the failures that no other incident has counted. An incident without recent findings first waits whether a new incident
-    /// takes them.
+    /// Counts the failures in the `samples` that no other incident has counted. An incident without a current finding leaves each sample
+    /// for `LOOKBACK`, because the failures may belong to a new incident whose finding has yet to open.
     pub(super) fn take_samples(&mut self, samples: &mut Samples, poll: &PollFacts<'_>) {
         let now = poll.view.polled_at;
         let may_hurt =
             self.rank.is_some_and(|(severity, is_harmless)| severity == Severity::P1 || !is_harmless);
-        // Failures during a harmless finding are those of another problem, whose finding may follow.
+        // If the incident's findings cannot make requests fail, the failures belong to another problem, whose finding may follow.
         let is_current = self.is_current(now) && self.may_cause_failures(poll);
 
         for sample in &mut samples.0 {
@@ -297,7 +297,8 @@ impl Incident {
                 failures.share_of_requests()
             }
             None => {
-                // The first poll after an absence has no rates. The samples around the absence stand for that time.
+                // The first poll after an absence of the exporter has no rates. It does not count as unobserved, because that time is
+                // estimated from the samples before and after it.
                 let is_return = self.absences.last().is_some_and(|absence| absence.until == sample.at);
                 if sample.at >= self.started_at && !is_return {
                     self.harm.add_unknown(sample.at, interval);
@@ -332,8 +333,9 @@ impl Incident {
         self.first_alert.is_some() || self.harm.count_serious_seconds() >= MIN_HARM_SECONDS
     }
 
-    /// Corrects the harm of a time in which no node replied, when the nodes show whether they have kept running. Only one incident
-    /// takes a proven `outage`.
+    /// Corrects the harm for a time in which no node replied, once nodes reply again. If all of them were down, that time counts as a total
+    /// outage. If they kept running, it counts as unobserved. A proven `outage` is taken out of its option, so that only one incident
+    /// counts it.
     pub(super) fn verify_outage(&mut self, poll: &PollFacts<'_>, outage: &mut Option<TotalOutage>) {
         let PollFacts { view, interval, .. } = *poll;
         if view.count_reachable() == 0 {
@@ -387,7 +389,7 @@ impl Incident {
         self.is_current(now) || self.harm.is_ongoing() || has_just_ended
     }
 
-    /// The chart up to shortly after the end.
+    /// Returns a copy of the chart that ends shortly after the last finding or failure.
     pub fn to_shown_chart(&self) -> Chart {
         let mut chart = self.chart.clone();
         chart.cut_after(self.find_chart_end());
@@ -406,7 +408,7 @@ impl Incident {
         time.max(poll.interval * MAX_POLL_INTERVALS)
     }
 
-    /// Whether the incident has an open finding that is not old.
+    /// Whether the incident has an open finding of a check that joined it within the last hour.
     fn is_current(&self, now: MonotonicTime) -> bool {
         self.parts.values().any(|part| !part.open.is_empty() && part.is_young(now))
     }

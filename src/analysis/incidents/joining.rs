@@ -24,7 +24,7 @@ pub(super) enum Relation {
     Moment,
     /// The finding and the incident both make requests fail now.
     Harm,
-    /// One follows from the other in the same shard, or the finding is a relapse.
+    /// The finding and the incident are cause and effect in the same shard, or the finding is a relapse.
     Problem,
     /// The finding is in the same group as a finding of the incident.
     Group,
@@ -75,7 +75,7 @@ impl Incident {
             .then_some(Relation::Harm)
     }
 
-    /// Gives a finding to another incident, with the others that its check has opened in the same poll.
+    /// Moves a finding to the incident `home`, together with the other findings that its check opened in the same poll.
     fn move_finding(&mut self, urgent: &UrgentFinding<'_>, home: &mut Self, poll: &PollFacts<'_>) {
         let CheckResult { check, severity, .. } = urgent.result;
         let Some(part) = self.parts.get_mut(check.code) else { return };
@@ -99,7 +99,7 @@ impl Incident {
         self.list_parts().any(|(check, part)| may_cause_failures(check, part, poll))
     }
 
-    /// Whether the incident has a new finding about absent nodes, which does not report harm yet.
+    /// Whether the incident has a recent finding about absent nodes, from a check that does not itself report harm to clients.
     pub(super) fn has_new_absence(&self, poll: &PollFacts<'_>) -> bool {
         let mut parts =
             self.list_parts().filter(|(check, _)| check.follows_absences() && !check.hurts_clients);
@@ -139,7 +139,7 @@ fn relate_by_cause(
         return Some(Relation::Problem);
     }
 
-    // An old finding keeps its incident open only for its own relapse.
+    // A check whose findings are old attracts only its own relapse, which is handled above, and no findings of other checks.
     if !part.is_young(now) {
         return None;
     }
@@ -169,7 +169,7 @@ pub(super) fn gather_groups(
 ) {
     let now = poll.view.polled_at;
     let mut open = Vec::from_iter(incidents.iter_mut().filter(|incident| !incident.is_final));
-    // The record that counts the harm, or that people know, takes the findings of the others.
+    // The incident that takes over a group comes first: the one that is counting failures, or else one that has had an alert.
     open.sort_by_key(|incident| (!incident.harm.is_ongoing(), incident.first_alert.is_none()));
 
     for carrier in all.iter().filter(|urgent| urgent.finding.carries_group) {

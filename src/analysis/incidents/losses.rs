@@ -1,6 +1,7 @@
 //! Gives each loss of keys or writes to one incident, so that no two records count it.
 //!
-//! A loss is known by the poll that first showed it. The findings that a check opens in one poll belong to one incident, too.
+//! A loss is identified by the time of the poll that first showed it. That matches the findings: all findings that a check opens in one
+//! poll belong to one incident.
 
 use std::sync::Arc;
 
@@ -74,7 +75,8 @@ impl Incident {
         parts.flat_map(|(_, part)| &part.open).copied().max()
     }
 
-    /// Keeps the highest number of keys that were missing at the same time.
+    /// Updates the lost keys and writes of the incident to the highest numbers that were missing at the same time. Also records whether
+    /// there was a split brain, and whether a loss would have been seen.
     pub(super) fn count_lost_keys(&mut self, poll: &PollFacts<'_>) {
         let mut keys: u64 = 0;
         let mut writes: u64 = 0;

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use rce_cluster::model::client_failures::{FailedRequests, Limited};
 
-/// Share by which a stated number of requests may be wrong.
+/// The largest relative error with which the failed requests are stated as one number. With a larger error, only limits are stated.
 const MAX_ERROR: f64 = 0.2;
 
 /// How a figure was found.
@@ -35,7 +35,7 @@ pub struct RequestSum {
     /// The errors in `counted` that may belong to the same request as another error.
     #[serde(default)]
     pub(crate) repeats: f64,
-    /// The commands that applications would have sent at the rate before the fault, where the sum is estimated.
+    /// The commands that applications would have sent at their rate before the fault, in the times for which failures are estimated.
     #[serde(default)]
     pub(super) assumed: f64,
     /// Whether further requests may have failed.
@@ -46,7 +46,7 @@ pub struct RequestSum {
     /// Whether the limits are wide because servers count the commands inside scripts and transactions.
     #[serde(default)]
     pub(crate) has_scripts: bool,
-    /// What the load after the last failures has added to `least`, `likely` and `most`.
+    /// The amounts that the last call of `widen` has added to `least`, `likely` and `most`.
     #[serde(default)]
     widening: Option<[f64; 3]>,
     #[serde(default)]
@@ -95,7 +95,7 @@ impl RequestSum {
         self.most += failed.counted + failed.missing + failed.margin;
     }
 
-    /// Adds the requests of some seconds, at a rate that has changed at some moment within them.
+    /// Adds the requests that failed in `seconds`, during which the rate of failures changed from `before` to `after` at an unknown moment.
     pub(super) fn add_change(&mut self, before: Limited, after: Limited, seconds: f64) {
         self.least += before.least.min(after.least) * seconds;
         self.likely += (before.likely + after.likely) / 2.0 * seconds;
@@ -116,7 +116,7 @@ impl RequestSum {
         self.widening = (difference != 0.0).then_some(added);
     }
 
-    /// Keeps the widening, because further failures follow.
+    /// Makes the last widening permanent, so that the next call of `widen` does not replace it. Call it when failures begin again.
     pub(super) fn keep_widening(&mut self) {
         self.had_other_load |= self.widening.take().is_some();
     }

@@ -1,5 +1,6 @@
-//! The failures of the last polls. Clients suffer before a check is certain, so an incident also takes those before its first finding.
-//! Polls with failures stay for an hour, because a finding about repeated gaps takes its record back to the first of them.
+//! Keeps the client failures of the latest polls as samples. Clients are affected before a check is certain, so an incident also counts the
+//! samples from before its first finding. Samples with failures are kept for an hour, because a finding about repeated gaps in service
+//! moves the start of its incident back to the first gap.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -10,7 +11,8 @@ use rce_cluster::model::client_failures::ClientFailures;
 use rce_cluster::model::time::MonotonicTime;
 use rce_trackers::slots::MAX_GAP_AGE;
 
-/// How long a finding may follow the first failure. It covers the node timeout, and the window in which errors are judged.
+/// The longest time from the first failed request to the finding that reports it. It covers the node timeout, and the window over which
+/// error rates are judged.
 pub(super) const LOOKBACK: Duration = Duration::from_secs(45);
 
 /// Number of samples that are kept beyond the recent ones, because they have failures or are next to such a sample.
@@ -39,8 +41,8 @@ impl Sample {
 
     /// Decides whether the doubtful failures of this sample were real, from a `later` sample that is not in doubt itself.
     ///
-    /// The peers of an owner notice within `max_silence` that it serves nobody. If they notice only after that time, the silence in
-    /// this sample was that of the exporter's own path.
+    /// If a slot owner serves nobody, its peers notice that within `max_silence`. If they notice only later, this sample may just show that
+    /// the exporter could not reach the owner, so its failures are not confirmed.
     fn decide(&mut self, later: &Self, max_silence: Duration) {
         let age = later.at.duration_since(self.at);
         match (&mut self.failures, &later.failures) {
@@ -68,7 +70,7 @@ impl Sample {
 pub(super) struct Samples(pub(super) VecDeque<Sample>);
 
 impl Samples {
-    /// Adds a poll, and decides about the doubtful ones before it.
+    /// Adds the sample of a poll, and uses it to confirm or rule out the failures of earlier samples that are in doubt.
     pub(super) fn add(&mut self, at: MonotonicTime, failures: Option<ClientFailures>, max_silence: Duration) {
         let new = Sample { at, failures, is_taken: false, follows_quiet_time: false };
         for earlier in self.0.iter_mut().filter(|earlier| earlier.is_in_doubt()) {
@@ -77,7 +79,8 @@ impl Samples {
         self.0.push_back(new);
     }
 
-    /// Lets an incident take the samples since a time again. Returns whether they show failures within `slack` of that time.
+    /// Marks the samples from shortly before `since` on as not counted, so that an incident can count them again. Returns whether one of
+    /// them has failures no later than `slack` after `since`.
     pub(super) fn release_since(&mut self, since: MonotonicTime, slack: Duration) -> bool {
         let first = since.minus(LOOKBACK);
         for sample in &mut self.0 {

@@ -1,6 +1,8 @@
-//! Adds up the time with and without service, from the failures that the records of incidents get. It needs no record.
+//! Adds up the time in which slots were and were not served. It uses the same failures as the incidents, but also counts time outside of
+//! any incident.
 //!
-//! A record can take a figure back, and a counter cannot. So time counts only when it is proven, which can be some polls later.
+//! The totals are exported as counters, which cannot be corrected downwards as a record can. So time counts only when it is proven, which
+//! can be some polls later.
 
 use std::time::Duration;
 
@@ -78,7 +80,7 @@ impl ServiceTotals {
             }
         };
 
-        // A stall of all nodes shows afterwards what happened in a time that no poll has observed.
+        // A stall of all nodes is measured only afterwards. That part of the time without replies then counts as observed.
         let observed = failures.brief.unserved.iter().sum::<f64>().clamp(0.0, self.unobserved);
         self.unobserved = 0.0;
 

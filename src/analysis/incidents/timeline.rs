@@ -10,7 +10,7 @@ use rce_cluster::model::event_log::{EventLog, LoggedEvent};
 use rce_cluster::model::finding::Severity;
 use rce_cluster::model::time::MonotonicTime;
 
-/// Number of bytes of a text that are kept.
+/// Maximum length of the text of an entry, in bytes.
 const MAX_TEXT_BYTES: usize = 400;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -24,7 +24,7 @@ pub struct Entry {
 }
 
 impl Entry {
-    /// Describes an event; `None` for the change of a finding.
+    /// Creates the entry for an event of the log. Returns `None` if the event is the opening or closing of a finding.
     pub(super) fn from_event(record: &LoggedEvent, log: &EventLog) -> Option<Self> {
         let text = record.event.to_phrase(log.find_cause_of_failover(record))?.to_string();
         Some(Self { at: record.seen_at, kind: record.event.kind().into(), check: None, text: shorten(&text) })
@@ -43,8 +43,8 @@ pub struct Timeline {
 }
 
 impl Timeline {
-    /// Adds a line. Beyond the limit, a line from the middle of the most frequent kind is left out. So a finding that flaps or a
-    /// long reshard displaces no failover.
+    /// Adds a line. If there are then more than `limit`, the middle line of the most frequent kind is removed. So a flapping finding or a
+    /// long reshard cannot push out a failover.
     pub(super) fn add(&mut self, entry: Entry, limit: usize) {
         let entries = Arc::make_mut(&mut self.entries);
         entries.insert(entries.partition_point(|other| other.at <= entry.at), entry);
@@ -70,7 +70,7 @@ impl Timeline {
     }
 }
 
-/// Makes a text of the servers fit into a record.
+/// Replaces the control characters in a text, which may quote servers, and cuts it to `MAX_TEXT_BYTES`.
 pub(super) fn shorten(text: &str) -> Box<str> {
     let text = replace_control_characters(text);
     if text.len() <= MAX_TEXT_BYTES {

@@ -1,4 +1,4 @@
-//! What names an incident: its cause, and its worst moment.
+//! Chooses the title of an incident, which names its cause, and the worst moment of the incident.
 
 use super::incident::{Incident, Title, TitleExtent, WorstMoment};
 use super::timeline::shorten;
@@ -68,8 +68,8 @@ impl Incident {
         self.title = Some(Title { text: shorten(&text), weight, extent });
     }
 
-    /// Takes the changes from the finding of the worst moment. Until that finding has changes, they come from the most urgent other
-    /// finding.
+    /// Copies the `changes` (metrics that rose) from the finding of the worst moment. Until that finding has any, they come from the most
+    /// urgent other finding.
     pub(super) fn update_changes(&mut self, own: &[UrgentFinding<'_>]) {
         let with_changes = own.iter().filter(|urgent| !urgent.finding.changes.is_empty());
         let worst = with_changes
@@ -86,8 +86,8 @@ impl Incident {
         }
     }
 
-    /// Takes the headline of this poll if its priority is higher, or more requests fail. Among equal moments, the first with an
-    /// alert wins, because the first polls of a fault show only a part of it.
+    /// Makes this poll the worst moment if its priority is higher, or if clearly more requests fail. Among equally bad polls, the first
+    /// with a due alert wins, because the first polls of a fault show only a part of it.
     pub(super) fn update_worst_moment(&mut self, own: &[UrgentFinding<'_>], poll: &PollFacts<'_>) {
         let worst = self.worst.severity.unwrap_or(self.severity);
         let Some((severity, _)) = self.rank.filter(|(severity, _)| *severity <= worst) else {

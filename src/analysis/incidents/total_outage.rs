@@ -1,5 +1,5 @@
-//! Proves afterwards that all hosts were down. While no node replies, only the exporter may be cut off. But if the nodes reply again
-//! just after all of them have started, they were not running.
+//! Proves afterwards that all nodes were down. While no node replies, the exporter itself may be cut off. But if all nodes have only just
+//! started when they reply again, they were really down.
 
 use std::time::Duration;
 
@@ -12,7 +12,8 @@ use rce_cluster::model::errors::QueryError;
 use rce_cluster::model::time::MonotonicTime;
 use rce_trackers::SHORT_ABSENCE;
 
-/// The longest time for which new processes may have been silent. After a longer one, something else kept the exporter from them.
+/// The longest time for which restarted servers may stay unreachable. If they took longer, something else cut the exporter off from them,
+/// and no outage is proven.
 const MAX_START_TIME: Duration = Duration::from_secs(60);
 
 /// Polls in a row in which no node could be reached.
@@ -61,7 +62,7 @@ impl OutageProof {
         None
     }
 
-    /// Adds the polls that were made before the stored state could be used.
+    /// Continues this stored state with the `later` polls, which were made before the state file could be used.
     pub(super) fn add_later(&mut self, later: &Self) {
         let Some(mut later) = later.0 else { return };
         if let Some(own) =
@@ -76,7 +77,8 @@ impl OutageProof {
 }
 
 impl Unreached {
-    /// Returns the outage if the first poll with replies proves one. That poll itself stands for the time from `counted_from` on.
+    /// Returns the total outage if the uptimes in the first poll with replies prove one. The outage ends by `counted_from`, because that
+    /// poll accounts for the time from then on.
     fn prove(self, poll: &PollFacts<'_>, counted_from: MonotonicTime) -> Option<TotalOutage> {
         let view = poll.view;
         let uptime = view.members.iter().filter_map(|it| it.snapshot_with_info()?.uptime_seconds()).max()?;
@@ -103,7 +105,8 @@ impl Unreached {
     }
 }
 
-/// Whether a server may have been down when a query failed like this. One that refuses the exporter's login runs.
+/// Whether a query that failed with this error may have gone to a server that was down. A refused login, for example, shows that the server
+/// runs.
 fn may_be_down(error: &QueryError) -> bool {
     matches!(
         error,

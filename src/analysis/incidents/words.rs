@@ -9,7 +9,7 @@ use rce_cluster::model::formats::{
 use rce_cluster::model::plural::choose_form;
 use rce_cluster::model::time::{MonotonicTime, WallClock};
 
-/// Share of the time of an incident below which its line states for how long clients were affected.
+/// If clients were affected for less than this share of an incident's duration, its description states for how long.
 const SHORTER_HARM: f64 = 0.75;
 
 /// If the upper limit of the failed requests exceeds the lower one by more than this factor, the sentence about the cost leaves them
@@ -90,7 +90,7 @@ impl Incident {
         self.harm.requests.has_unlimited_timeouts || (self.harm.may_have_timeouts && !peak.is_estimated)
     }
 
-    /// The sentences about harm without a known share of requests.
+    /// Describes the harm by the slots without service, for an incident whose share of failing requests is not known.
     fn describe_unserved_slots(&self) -> String {
         let harm = &self.harm;
         let clients = match harm.requests.most() {
@@ -136,7 +136,8 @@ impl Incident {
         }
     }
 
-    /// Why the limits of the failed requests are wider than the times of the polls make them: a name for JSON, and a sentence.
+    /// Lists why the number of failed requests is only known as a range, apart from the time between polls. Each reason has a name for
+    /// JSON, and a sentence.
     pub fn list_reasons_for_limits(&self) -> Vec<(&'static str, &'static str)> {
         let sum = &self.harm.requests;
         let is_unobserved = !self.harm.unobserved.is_empty();
@@ -185,7 +186,7 @@ impl Incident {
         }
     }
 
-    /// How the times of failures and of slots without service were found.
+    /// Whether the times of failures and of slots without service are measured, estimated or unknown.
     pub fn find_basis_of_time(&self) -> Basis {
         match (self.harm.has_gaps || self.harm.is_undecided, self.harm.affected) {
             (false, _) => Basis::Measured,
@@ -194,7 +195,8 @@ impl Incident {
         }
     }
 
-    /// How the time was found for which clients were affected. It lacks the times in which requests only timed out.
+    /// Whether the time for which clients were affected is measured, estimated or unknown. It is not measured if requests may have timed
+    /// out, because no server counts those.
     pub fn find_basis_of_clients(&self) -> Basis {
         if !self.may_lack_timeouts() {
             return self.find_basis_of_time();
@@ -291,7 +293,7 @@ impl Incident {
         );
 
         match (harm.find_affected_clients(), harm.affected) {
-            // The number would change in every poll.
+            // While failures go on, the text gives no duration, because that would change the text in every poll.
             (_, Some(_)) if harm.is_ongoing() => {
                 "The record shows for how long the service was affected.".to_owned()
             }

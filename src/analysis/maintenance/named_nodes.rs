@@ -7,8 +7,8 @@ use super::restart_plan::{RestartPlan, RestartStep, find_run_id};
 use rce_cluster::model::cluster_view::{ClusterView, Member, has_containers};
 use rce_diagnosis::advice::{Reader, write_planned_repair};
 
-/// Whether the commands for this reader must name nodes. A pod always returns at a new address, and another container may. Elsewhere
-/// the commands stay as scripts know them.
+/// Whether the commands for this reader must name nodes by pod or id, and not by address. A pod always returns at a new address, and
+/// another container may. In other cases the commands keep the form that scripts rely on.
 pub fn needs_names(view: &ClusterView, reader: Reader) -> bool {
     view.has_pods()
         || (reader == Reader::Person && (view.operator.exporter.is_some() || has_containers(view)))
@@ -23,7 +23,7 @@ pub fn name_nodes_in_plan(mut plan: RestartPlan, view: &ClusterView, reader: Rea
     for step in &mut plan.steps {
         match step {
             RestartStep::HandOver(handover) => {
-                // `repair promote` waits for its result.
+                // No command to wait is needed, because `repair promote` waits for the handover itself.
                 handover.command = write_handover(handover, view, reader);
                 handover.wait_command = String::new();
             }

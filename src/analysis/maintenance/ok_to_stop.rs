@@ -85,7 +85,7 @@ pub struct StopAnswer {
 }
 
 impl StopAnswer {
-    /// The answer in one word. A reason counts, whatever else is not known.
+    /// The answer in one word. Any reason against stopping makes it `No`, even if other facts are unknown.
     pub fn verdict(&self) -> Answer {
         match (self.reasons.is_empty(), self.unknown.is_empty()) {
             (false, _) => Answer::No,
@@ -124,7 +124,7 @@ pub fn answer(
     Ok(StopSimulation::new(result).stop(&members))
 }
 
-/// Simulates that nodes of a cluster stop. A plan can simulate its steps before that.
+/// Simulates stopping nodes of a cluster. A restart plan first applies its earlier handovers and restarts to the simulation.
 pub struct StopSimulation<'a> {
     context: Context<'a>,
     shards: Shards,
@@ -134,7 +134,7 @@ pub struct StopSimulation<'a> {
     present: StopAnswer,
     /// The votes of the primaries that work.
     votes: Votes,
-    /// The causes of the findings: some guard the last copy of keys.
+    /// The causes of the findings, which show the shards that may have the last copy of some keys.
     causes: Causes<'a>,
 }
 
@@ -191,7 +191,8 @@ impl<'a> StopSimulation<'a> {
         risks
     }
 
-    /// The long sync delays in the shards of these members. After a handover or a failover, any of their nodes is the primary.
+    /// Finds the nodes in the shards of these members that hold back full syncs with a long `repl-diskless-sync-delay`. Replicas count too,
+    /// because a handover or a failover can make any of them the primary.
     fn find_held_syncs(&self, members: &[usize]) -> Vec<Reason> {
         let shards = self.shards.of_members(members);
         let nodes = shards.iter().flat_map(|shard| std::iter::once(&shard.primary).chain(&shard.replicas));
@@ -199,7 +200,7 @@ impl<'a> StopSimulation<'a> {
         delays.map(|content| Reason { code: "syncs_held_back", content }).collect()
     }
 
-    /// The replicas that may take over from these members, and that call themselves by another address than their peers do.
+    /// Finds the replicas that may take over from these members, and that report another address for themselves than their peers have.
     fn find_other_own_addresses(&self, members: &[usize], stopped: &BTreeSet<usize>) -> Vec<Reason> {
         let mut shards = self.shards.of_members(members);
         shards.retain(|shard| stopped.contains(&shard.primary));

@@ -89,20 +89,20 @@ pub fn plan_restart(result: &PollResult, members: &[usize]) -> RestartPlan {
     plan
 }
 
-/// Succeeds on a replica that has all data of its primary.
+/// A shell test that succeeds on a replica that has all data of its primary.
 const LINK_UP: &str = r#""$@" INFO replication | grep master_link_status:up"#;
 
-/// Succeeds on a node that serves clients.
+/// A shell test that succeeds on a node that serves clients.
 const STATE_OK: &str = r#""$@" CLUSTER INFO | grep cluster_state:ok"#;
 
-/// Time in which a node without data must be back.
+/// Seconds in which a restarted node without data must be back. The limit grows with the node's memory.
 const RESTART_SECONDS: u64 = 600;
 
 /// The nodes that can be restarted at the same time now: at most one per shard.
 fn choose_restarts(simulation: &StopSimulation<'_>, remaining: &BTreeSet<usize>) -> Vec<usize> {
     let mut group = Vec::new();
     let mut shards = BTreeSet::new();
-    // Owners of slots are never restarted as they are.
+    // An owner of slots is restarted only after a handover has made it a replica.
     for member in remaining.iter().filter(|member| !simulation.owns_slots(**member)) {
         let shard = simulation.primary_of(*member).unwrap_or(*member);
         if !shards.contains(&shard) && simulation.stop(&[*member]).verdict() == Answer::Yes {
@@ -130,7 +130,7 @@ fn describe_restart(simulation: &StopSimulation<'_>, index: usize) -> RestartedN
     RestartedNode { node: Arc::clone(&member.label), is_up: member.is_up(), wait_command }
 }
 
-/// The id of the process of a node, if a shell command can have it as it is.
+/// Returns the `run_id` of a node if it has only letters and digits, so that it is safe in a shell command without quoting.
 pub(super) fn find_run_id(member: &Member) -> Option<&str> {
     let run_id = member.snapshot.as_ref()?.run_id();
     run_id.filter(|id| !id.is_empty() && id.bytes().all(|byte| byte.is_ascii_alphanumeric()))

@@ -53,7 +53,7 @@ impl Measure {
     }
 }
 
-/// What a plan is to reach.
+/// The goal of a plan of slot moves.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Goal {
     /// All primaries have the same share of a measure.

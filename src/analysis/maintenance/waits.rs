@@ -1,5 +1,5 @@
-//! The shell commands of plans that wait for a node, or start a handover. They end, and fail at their limit. Scripts read them, so
-//! their form must stay.
+//! Writes the shell commands with which plans wait for a node, or start a handover. Each has a time limit, at which it fails. Scripts parse
+//! these commands, so their form must not change.
 
 use rce_cluster::model::cluster_view::Member;
 use rce_diagnosis::checks::{Context, format_redis_cli};

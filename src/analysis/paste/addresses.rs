@@ -48,7 +48,7 @@ pub(super) fn note_addresses(nodes: &[PastedNode], report: Option<&Report>) -> O
     let announced = rows.filter_map(|row| row.address.as_ref()).chain(checked.clone().skip(1));
     let announced: BTreeSet<&Address> = announced.filter(|address| !address.host.is_empty()).collect();
 
-    // A prompt can have any name of the local host, so only its IP address shows a distance.
+    // The address in a prompt counts only if it is an IP address, because a host name may be just another name of the local host.
     let prompts = nodes.iter().filter_map(|node| node.table()?.address.as_ref()).chain(checked.take(1));
     let prompts = prompts.filter(|address| find_scope(address) != AddressScope::Named);
     let widest = announced.iter().copied().chain(prompts).max_by_key(|address| find_scope(address))?;

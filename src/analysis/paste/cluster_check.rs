@@ -75,12 +75,13 @@ impl Report {
     }
 
     pub(super) fn add(&mut self, statement: Statement) {
-        // Each kind of line stands only once for a node. A second one is about another node, whose first line is missing.
+        // redis-cli prints each kind of line only once per node. A second one belongs to another node whose `M:` or `S:` line is missing,
+        // so the report is partial.
         match (statement, self.nodes.last_mut()) {
             (Statement::Start, _) => self.has_start = true,
             (Statement::Node { id, address, is_primary }, _) => {
-                // A node that was unreachable earlier and replies now is one for which a script has waited. Masked addresses prove
-                // nothing, because people replace all hosts by the same text.
+                // A node that is listed now is reachable, even if an earlier line failed to connect, as when a script waited for it. That
+                // does not apply to masked addresses, because people replace all hosts by the same text.
                 let is_masked =
                     address.host.parse::<std::net::IpAddr>().is_err() && !address.host.contains('.');
                 self.unreachable.retain(|earlier| is_masked || *earlier != address);
@@ -118,8 +119,8 @@ impl Report {
         self.open = Some(self.open.take().unwrap_or_default().union(slots));
     }
 
-    /// Takes over the nodes that did not reply from lines that are no report. They are written to standard error, so they can stand
-    /// after the report.
+    /// Adds the unreachable nodes and the orphaned replicas of `other`, a run of error lines that is not a report itself. redis-cli writes
+    /// these lines to standard error, so they can appear after their report.
     pub(super) fn take_errors(&mut self, other: Self) {
         self.lines.last = other.lines.last;
         self.unreachable.extend(other.unreachable);

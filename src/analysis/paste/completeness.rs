@@ -26,7 +26,7 @@ impl Certainty {
 #[derive(Clone, Default)]
 pub(super) struct Completeness {
     pub(super) rows: Certainty,
-    /// Whether the table has all rows and columns with slots. That is certain if all 16384 slots are in it.
+    /// Whether the table has all slot assignments of the cluster. That is certain if all 16384 slots are in it, even if rows are missing.
     pub(super) slots: Certainty,
 }
 

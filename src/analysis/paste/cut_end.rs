@@ -9,7 +9,7 @@ const FLAG_ENDINGS: [&str; 3] = ["_enabled", "_in_progress", "loading"];
 /// Servers print ratios with this many decimals.
 const RATIO_DECIMALS: usize = 2;
 
-/// The last line of a text, if no line end follows its last word, or if dots do.
+/// The last line of a text that may be cut off: its last word is followed by no line end, or by an ellipsis.
 pub(super) struct CutEnd {
     pub(super) line_number: usize,
     line: String,
@@ -56,7 +56,8 @@ impl CutEnd {
 
 /// Whether the form of a value shows that nothing of importance can have followed.
 fn is_whole(key: &str, value: &str) -> bool {
-    // Half a word means nothing to the checks. But an unknown policy counts as one that evicts no keys.
+    // A word that is cut off matches nothing that the checks look for, so it is harmless. The exception is `maxmemory_policy`, because an
+    // unknown policy counts as one that evicts no keys.
     if key == "maxmemory_policy" {
         return value == "noeviction" || value.contains('-');
     }

@@ -14,7 +14,7 @@ use rce_diagnosis::checks::{
     CLUSTER_NOT_FORMED, Check, CheckResult, MEMORY_EXHAUSTION, NODE_SUSPECTED, SLOTS_UNCOVERED,
 };
 
-/// Added to a finding that lines which were not pasted would disprove.
+/// Added to the summary of a finding that could be wrong if lines are missing from the pasted text.
 const DOUBT: &str = "This holds only if the text is complete: a node table that is cut off or filtered looks the same. Add the output of \
                      CLUSTER INFO from the same node to confirm it.";
 
@@ -54,7 +54,7 @@ pub(super) fn restrict(
     };
 
     if let CheckState::Firing(findings) = &mut state {
-        // How many commands fail depends on a setting.
+        // The impact is dropped, because it depends on a setting that a pasted text does not show.
         for finding in findings {
             finding.impact = None;
         }
@@ -122,7 +122,8 @@ fn describe_gap(certainty: &Certainty) -> Option<&str> {
     if let Certainty::Incomplete(why) = certainty { Some(why) } else { None }
 }
 
-/// Restricts a result that rests on the absence of rows or slots.
+/// Adjusts the state of a check that concludes from missing rows or slots. It becomes unknown if the text is incomplete. If the text may be
+/// incomplete, its findings get a warning.
 fn add_doubt(mut state: CheckState, certainty: &Certainty) -> CheckState {
     match (certainty, &mut state) {
         (Certainty::Incomplete(why), _) => return unknown(why),
@@ -138,8 +139,8 @@ fn add_doubt(mut state: CheckState, certainty: &Certainty) -> CheckState {
     state
 }
 
-/// Restricts the findings about uncovered slots to what the texts prove. The slots of a failed owner are uncovered, whatever the
-/// texts lack. An owner that single nodes flag as PFAIL proves nothing.
+/// Restricts the findings about uncovered slots to what the texts prove. The slots of a failed owner are uncovered even if the texts are
+/// incomplete. A finding is dropped if some nodes merely flag the owner as PFAIL, because that owner may still serve its slots.
 fn restrict_uncovered_slots(state: CheckState, view: &ClusterView, certainty: &Certainty) -> CheckState {
     let CheckState::Firing(findings) = state else { return add_doubt(state, certainty) };
 

@@ -85,7 +85,8 @@ fn scan_lines<'t>(
 
 struct Scanner<F> {
     add: F,
-    /// The slots of the rows; `None` in the pass that finds them. In that pass, no line of mere numbers continues a row.
+    /// The slots that each row of the text has. It is `None` in the first pass, which collects them. In that pass, a line that has only
+    /// numbers never continues a row.
     owners: Option<SlotOwners>,
     /// Whether `add` wants no more items.
     is_ended: bool,
@@ -203,7 +204,8 @@ fn classify(words: &[&str]) -> Vec<Item> {
     }
 
     let statements = statements::find_statements(words);
-    // An address can look like one field. An error of redis-cli can stand between the fields of a text without line ends.
+    // Statements take precedence over fields, because an address such as `my_host:6379` looks like a field. But a line with many fields is
+    // INFO without line ends, even if a connection error of redis-cli stands between them.
     let has_only_errors = statements.iter().all(|it| matches!(it, Statement::Unreachable(_)));
     if let Some(items) = fields::find_fields(words)
         && (statements.is_empty() || (has_only_errors && items.len() > 2))
@@ -226,7 +228,8 @@ fn classify(words: &[&str]) -> Vec<Item> {
     }]
 }
 
-/// Whether an id and an address stand here. `redis-cli --cluster check` prints these too, after `M:` or `S:`.
+/// Whether a row of a node table begins at the word `at`, with a node id and an address. The same two words after `M:` or `S:` belong to
+/// `redis-cli --cluster check`, and begin no row.
 fn is_start_of_row(words: &[&str], at: usize) -> bool {
     let is_of_cluster_check = at > 0 && statements::is_role_mark(words[at - 1]);
     let has_columns = match words[at + 1..] {
@@ -237,8 +240,8 @@ fn is_start_of_row(words: &[&str], at: usize) -> bool {
     has_columns && find_id(words[at]).is_some() && !is_of_cluster_check
 }
 
-/// The address column with the port that clients use. A masked address may have none, and a `nodes.conf` has port 0 before the port
-/// for TLS.
+/// Returns the address column with the port that clients use. A masked address without a port gets the default port. In a `nodes.conf`,
+/// port 0 is replaced by the value of `tls-port`.
 fn add_port(column: &str) -> String {
     let (endpoint, rest) = column.split_at(column.find('@').unwrap_or(column.len()));
     let tls_port = rest.split(',').find_map(|part| part.strip_prefix("tls-port="));

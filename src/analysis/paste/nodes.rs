@@ -54,11 +54,11 @@ enum Identity {
     Id(String),
     /// The address in a prompt, which is in no node table.
     Address(Address),
-    /// Only the position of the node's replies in the texts.
+    /// A node that nothing identifies. The number is the position of its replies in the texts.
     Unknown(usize),
 }
 
-/// Returns the nodes in the order of the text.
+/// Groups the parts by the node that sent them, and returns the nodes in the order of the text. Repeated replies are added to `skipped`.
 pub(super) fn assign_to_nodes(parts: Vec<Part>, skipped: &mut Vec<Skipped>) -> Vec<PastedNode> {
     let addresses = list_addresses(&parts);
     let mut identified: Vec<(Identity, Vec<Part>)> = Vec::new();
@@ -111,8 +111,8 @@ fn may_be_other_host(group: &[Part]) -> bool {
     find_table(group).is_none() && ip.is_none_or(|ip| ip.is_loopback())
 }
 
-/// Adds later parts of a node to the known ones, and returns those that are not judged. A later reply replaces an earlier one, unless
-/// it is only a selection of lines.
+/// Adds the `later` parts of a node to its `known` ones, and returns the parts that are dropped. A later reply replaces an earlier reply to
+/// the same command, unless the later node table is only an excerpt.
 fn merge_groups(known: &mut Vec<Part>, mut later: Vec<Part>) -> Vec<Part> {
     let is_selection = find_table(known).zip(find_table(&later)).is_some_and(|(old, new)| {
         let rows = new.entries().count();

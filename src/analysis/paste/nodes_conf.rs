@@ -56,7 +56,7 @@ impl Refusal {
         self.fault.find_refusing().list_names()
     }
 
-    /// Whether the file is damaged. Otherwise one server has written what another one does not know.
+    /// Whether the fault is damage to the file. The only other fault is a valid field that Valkey writes and other servers do not know.
     pub(super) fn is_damage(&self) -> bool {
         !matches!(self.fault, Fault::FieldOfValkey(_))
     }
@@ -109,7 +109,8 @@ pub(super) fn find_refusals(text: &PastedText) -> Vec<Refusal> {
     refusals
 }
 
-/// Whether a text is the file of a server. The setting `cluster-config-file` can give it any name, and no paste has zero bytes.
+/// Whether a text is the `nodes.conf` of a server itself, and not a paste of it. The setting `cluster-config-file` can give the file any
+/// name. So a text that begins with a row also counts if its name ends in `.conf`, or if it has zero bytes, which no paste has.
 fn is_file_itself(file: &Path, content: &str) -> bool {
     if is_named_nodes_conf(file) {
         return true;

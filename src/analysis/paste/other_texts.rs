@@ -48,7 +48,7 @@ fn parse_error(line: &str) -> Option<PastedError> {
         .then(|| PastedError { name: to_public_code(code), advice: "the output of redis-cli has the reason" })
 }
 
-/// The error for a text without replies, if it is of a known kind.
+/// Returns the error for a text that has no replies, if the text is a server log, or the output of CLUSTER SLOTS or CLUSTER SHARDS.
 pub(super) fn explain(text: &str) -> Option<PasteError> {
     if text.lines().any(is_line_of_log) {
         return Some(PasteError::ServerLog);
@@ -56,7 +56,8 @@ pub(super) fn explain(text: &str) -> Option<PasteError> {
     is_slot_map(text).then_some(PasteError::SlotMap)
 }
 
-/// A line of a log has process, role, day and month, as in `1234:M 05 Jan`. Valkey can also write the time as in ISO 8601, or as a field.
+/// Whether a line is from a server log. Such a line has the process id, the role and a date, as in `1234:M 05 Jan`. Valkey can also write
+/// the time in ISO 8601, or the whole line as named fields.
 fn is_line_of_log(line: &str) -> bool {
     let has_prefix = line.split_whitespace().tuple_windows().any(|(process, time)| {
         let number = process.strip_suffix(['M', 'S', 'C', 'X']).and_then(|rest| rest.strip_suffix(':'));
@@ -69,7 +70,8 @@ fn is_line_of_log(line: &str) -> bool {
     has_prefix || (line.contains("message") && (has_fields("=") || has_fields("\":")))
 }
 
-/// CLUSTER SLOTS and CLUSTER SHARDS have ids in nested lists. redis-cli numbers their elements, or prints each in a line of its own.
+/// Whether a text is the output of CLUSTER SLOTS or CLUSTER SHARDS. Both have node ids in nested lists, whose elements redis-cli numbers or
+/// prints on separate lines.
 fn is_slot_map(text: &str) -> bool {
     let is_id = |word: &str| NodeId::parse(word.as_bytes()).is_some();
     let words = text.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| !word.is_empty());

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use rce_cluster::model::address::Address;
 
-/// The key of the entry of a node table whose value is the id of the row flagged `myself`.
+/// The key under which `Part::entries` stores the id of the row with the flag `myself`.
 pub(super) const MYSELF: &str = "myself";
 
 /// The beginnings of keys which show that some fields are a reply, and not a configuration or a log.
@@ -99,7 +99,7 @@ pub struct Skipped {
 pub(super) struct Part {
     pub(super) kind: ReplyKind,
     pub(super) lines: Lines,
-    /// What the name of the file, the heading and the prompt say about the node.
+    /// The words that can identify the node, from the name of the file, the heading and the prompt, in this order.
     pub(super) name: [Arc<str>; 3],
     /// The address in the heading or prompt.
     pub(super) address: Option<Address>,
@@ -107,7 +107,8 @@ pub(super) struct Part {
     pub(super) is_filtered: bool,
     /// Whether a damaged row or an omission stands in the part or next to it.
     pub(super) has_gap: bool,
-    /// Rows by node id, values by key, and empty texts by section heading. No reply has a key twice.
+    /// The content of the reply. A node table maps node ids to rows. INFO and CLUSTER INFO map field names to values, and section headings
+    /// to empty texts. No reply has a key twice.
     pub(super) entries: BTreeMap<String, String>,
 }
 
@@ -127,7 +128,7 @@ impl Part {
         self.entries.get(key).map(String::as_str)
     }
 
-    /// Ids with their rows, or keys with their values.
+    /// Iterates over the content of the reply: node ids with their rows for a node table, or else field names with their values.
     pub(super) fn entries(&self) -> impl Iterator<Item = (&str, &str)> {
         self.entries
             .iter()
@@ -152,7 +153,8 @@ pub(super) fn count_ids(parts: &[Part]) -> usize {
     tables.flat_map(Part::entries).map(|(id, _)| id).collect::<BTreeSet<_>>().len()
 }
 
-/// Whether two node tables of at least three nodes have no node in common.
+/// Whether the texts seem to be about several clusters: the first node table has no node in common with a later one. Only tables count that
+/// have at least three nodes, the row `myself` and no known gap.
 pub(super) fn has_several_clusters(parts: &[Part]) -> bool {
     let mut tables = parts.iter().filter(|part| part.own_id().is_some() && !part.is_partial());
     let Some(first) = tables.find(|table| table.entries().count() > 2) else { return false };

@@ -1,4 +1,5 @@
-//! Joins the items of texts to parts, and counts them while it reads: a text that exceeds a limit is not kept.
+//! Joins the items of the pasted texts into parts, which are replies. The limits are checked during reading, so that a text that exceeds
+//! one is never kept whole in memory.
 
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
@@ -21,7 +22,7 @@ pub(super) struct TextContents {
     pub(super) parts: Vec<Part>,
     pub(super) reports: Reports,
     pub(super) skipped: Vec<Skipped>,
-    /// What the texts without replies are, if one is of a known kind.
+    /// The error to report if no reply is found, when one of the texts was recognised as a server log or a slot map.
     pub(super) explanation: Option<PasteError>,
     /// The first line of the texts with an error in the place of a reply.
     pub(super) first_error: Option<(Lines, PastedError)>,
@@ -77,7 +78,7 @@ impl TextContents {
     }
 
     fn check_limits(&self, reader: &TextReader) -> Result<(), PasteError> {
-        // The last part may still turn out to be no reply.
+        // The last part is not counted, because it may still turn out not to be a reply.
         let replies = self.parts.len()
             + self.reports.count
             + reader.parts.len().saturating_sub(1)
@@ -176,7 +177,8 @@ impl TextReader {
         }
     }
 
-    /// Adds an item of the last line without the number in which the text ends.
+    /// Adds an item from a last line that may be cut off. A field loses the number in which the text ends. A row whose slots may be cut off
+    /// marks its table as incomplete.
     fn add_from_cut_line(&mut self, end: &CutEnd, item: Item) {
         let number = end.line_number;
         match item {
@@ -311,7 +313,7 @@ impl TextReader {
         self.end_piece();
         self.end_report();
         self.skip_last_part_unless_reply();
-        // Next to a whole CLUSTER INFO, a single field is a quotation.
+        // If the text has a longer CLUSTER INFO, a single field of CLUSTER INFO elsewhere is skipped as a mere quotation.
         let count_fields =
             |part: &Part| if part.kind == ReplyKind::ClusterInfo { part.entries.len() } else { 0 };
         if self.parts.iter().any(|part| count_fields(part) > 2) {

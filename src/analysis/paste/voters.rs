@@ -1,4 +1,5 @@
-//! Counts the voting primaries in texts without a node table. The number is complete if their owners have all slots.
+//! Counts the voting primaries in texts without a node table. The count is used only if all slots are assigned, because primaries may be
+//! missing otherwise.
 
 use super::cluster_check::{Report, count_owners_of_all_slots};
 use super::nodes::PastedNode;
@@ -28,7 +29,7 @@ pub(super) fn add_result(
 }
 
 fn read_cluster_size(node: &PastedNode) -> Option<usize> {
-    // A text that ends within the number lacks the next line.
+    // `cluster_current_epoch` follows `cluster_size`, so it proves that the text is not cut off within that number.
     node.cluster_field("cluster_current_epoch")?;
     node.cluster_number("cluster_slots_assigned").filter(|slots| *slots == u32::from(SLOT_COUNT))?;
     Some(node.cluster_number("cluster_size")? as usize)

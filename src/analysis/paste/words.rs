@@ -55,7 +55,7 @@ pub(super) fn clean_line(line: &str) -> String {
     if !clean.contains("**") {
         return clean;
     }
-    // Two stars are emphasis. People hide an address behind more stars.
+    // Two asterisks are Markdown emphasis, and are removed. Three or more are kept, because people mask addresses with them.
     let words = clean.split(' ');
     words.map(|word| if word.contains("***") { word.to_owned() } else { word.replace("**", "") }).join(" ")
 }

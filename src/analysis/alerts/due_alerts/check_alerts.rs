@@ -1,8 +1,8 @@
 //! Begins and ends the alerts of one check. A problem must last for the hold of its check, counted by the polls of this exporter.
 //!
-//! For checks that are P1 by default, the time counts for the whole cluster: it matters how long clients are affected. For the
-//! others it counts for each shard and node, since a rolling restart stops every node for a moment and none for long. Problems
-//! with interruptions add up, since each interruption would start the hold again: a primary may crash every minute.
+//! For checks that are P1 by default, the hold is counted for the whole cluster, because it matters how long clients are affected. For the
+//! other checks it is counted per shard and node, because a rolling restart stops every node for a moment and none for long. The periods of
+//! an interrupted problem add up. Otherwise a primary that crashes every minute would restart the hold each time.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -32,7 +32,8 @@ pub(in crate::alerts) const REPORTED_AFTER_END: Duration = Duration::from_secs(6
 
 pub(super) type AlertsByCheck = BTreeMap<Cow<'static, str>, CheckAlerts>;
 
-/// Identifies an alert of a check. With another severity it is another series, so the old one must be reported as ended.
+/// Identifies one alert of a check. The severity is part of the key, because a change of severity makes a new series in Prometheus, and the
+/// old series must be reported as ended.
 pub(super) type AlertKey = (Severity, AlertPlace);
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -48,7 +49,7 @@ pub(super) struct CheckAlerts {
     /// The configured severity; `None` if the check is disabled.
     #[serde(skip)]
     pub(super) severity: Option<Severity>,
-    /// When there was a problem in any place.
+    /// The times in which the check had a problem in any shard or on any node.
     pub(super) anywhere: ProblemTimes,
     #[serde(with = "rce_cluster::model::stored::pairs")]
     pub(super) problems: BTreeMap<AlertPlace, ProblemTimes>,
@@ -62,20 +63,22 @@ pub(super) struct CheckAlerts {
     /// The places whose alerts do not begin in this poll.
     #[serde(skip)]
     pub(super) held_back: BTreeMap<AlertPlace, HeldBack>,
-    /// Alerts from before this time may fire although this exporter does not know them.
+    /// When this exporter started without stored alerts, or last dropped alerts for lack of results. Alerts from before that time may still
+    /// fire in Prometheus: see the module `forgotten`.
     #[serde(default)]
     pub(super) forgotten_at: Option<MonotonicTime>,
     /// The last poll in which the check had no finding.
     #[serde(skip)]
     pub(super) clear_at: Option<MonotonicTime>,
-    /// Whether no end is reported in this poll, so that the rules keep the forgotten alerts.
+    /// Whether the check reports no ended alerts in this poll, so that the Prometheus rules keep its forgotten alerts firing.
     #[serde(skip)]
     pub(super) keeps_forgotten: bool,
-    /// Whether the ends of the check's alerts are reported although the result is unknown, because these alerts would mute a problem.
+    /// Whether the check's alerts are reported as ended although its result is unknown. That is done if they would otherwise inhibit the
+    /// alert of another problem.
     #[serde(skip)]
     pub(super) has_ended_while_unknown: bool,
-    /// The places whose finding about past events has no alert any more, each with the time of that decision. A later event gets an
-    /// alert again.
+    /// The places whose finding only sums up past events and whose alert was ended early, each with the time of that decision. Only an
+    /// event after that time gets a new alert.
     #[serde(default, with = "rce_cluster::model::stored::pairs")]
     pub(super) outdated: BTreeMap<AlertPlace, MonotonicTime>,
 }
@@ -83,9 +86,9 @@ pub(super) struct CheckAlerts {
 /// Why an alert does not begin.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum HeldBack {
-    /// The alert of the cause already reports the problem. The code is that of the cause, if the finding has named one.
+    /// The alert of the cause already reports the problem. The value is the code of the cause's check, if the finding names a cause.
     CauseIsDue(Option<&'static str>),
-    /// The hold of the cause is almost over. The alert has waited for the alert of the cause since this time.
+    /// The cause has almost completed its hold, so this alert waits for the alert of the cause. The value is when the wait began.
     WaitsSince(MonotonicTime),
 }
 
@@ -95,7 +98,7 @@ pub(super) struct EndedAlert {
     pub(super) message: Option<Arc<Message>>,
 }
 
-/// An alert that may have been sent, and whose end Alertmanager may not have sent yet.
+/// An ended alert that may have been sent to people, and whose resolved notification Alertmanager may not have sent yet.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct PendingEnd {
     pub(super) alert: DueAlert,
@@ -113,24 +116,24 @@ pub(super) struct DueAlert {
     pub(super) over_since: Option<MonotonicTime>,
     #[serde(skip)]
     pub(super) text: Option<AlertText>,
-    /// Whether the alert is reported as due. Otherwise nothing is reported, and the rules keep it as it was. A stored alert waits
-    /// until this process has seen its problem.
+    /// Whether the alert is reported as due. If not, it is not reported at all, and the Prometheus rules keep its last state. An alert from
+    /// a state file is unconfirmed until this process has seen its problem.
     #[serde(skip)]
     pub(super) is_confirmed: bool,
     /// Whether all findings of the alert so far have reported planned work. Once false, it stays false, because a new label would
     /// resolve the notification of an alert that goes on.
     #[serde(default)]
     pub(super) is_planned: bool,
-    /// Whether another alert has inhibited this alert in every poll, so that nobody waits for its end.
+    /// Whether another alert has inhibited this alert in every poll. Nobody was notified then, so nobody needs a resolved notification.
     #[serde(default)]
     pub(super) was_always_inhibited: bool,
     /// Until when this alert stays due because another alert inhibits it.
     #[serde(skip)]
     pub(super) kept_until: Option<MonotonicTime>,
-    /// When this alert must end at the latest, because it would mute another problem, or would outlast its cause.
+    /// When this alert must end at the latest, because it would otherwise inhibit the alert of another problem, or outlast its cause.
     #[serde(skip)]
     pub(super) ends_by: Option<MonotonicTime>,
-    /// Since when no alert has inhibited this one. Alerts that only repeat their end do not count.
+    /// Since when no alert has inhibited this one. Inhibitors with `repeats_end` do not reset this time.
     #[serde(skip)]
     pub(super) uninhibited_since: Option<MonotonicTime>,
     /// Whether the alert has ended before, and is due again only so that its end is sent.
@@ -170,13 +173,14 @@ impl CheckAlerts {
         Self { forgotten_at: Some(now), ..Self::default() }
     }
 
-    /// Keeps only the ends of the alerts. The rules let an alert fire until its end is reported.
+    /// Ends all alerts, and forgets all else about the check. The ended alerts are kept, because the Prometheus rules let an alert fire
+    /// until it is reported as ended.
     pub(super) fn reset(&mut self, now: MonotonicTime) {
         self.end_all_alerts(now);
         *self = Self { ended: std::mem::take(&mut self.ended), ..Self::default() };
     }
 
-    /// Leaves out the time for which the exporter did not run.
+    /// Moves the stored times forward by the `absence` of the exporter, so that this time neither counts towards a hold nor ends an alert.
     pub(super) fn skip(&mut self, absence: Duration) {
         self.anywhere.skip(absence);
         for times in self.problems.values_mut() {
@@ -206,7 +210,7 @@ impl CheckAlerts {
         }
     }
 
-    /// Removes the findings whose events are outdated, as if the check did not report them.
+    /// Removes from `places` the findings whose events all lie before the early end of their alert, so that they get no alert again.
     pub(super) fn remove_outdated(&mut self, places: &mut Places<'_>) {
         self.outdated.retain(|place, decided_at| {
             let over_since = places.findings.get(place).and_then(|finding| finding.over_since);
@@ -271,9 +275,9 @@ impl CheckAlerts {
 
             let has_lasted = match result.check.severity {
                 _ if places.observed.is_empty() || planning == Some(Planning::Undecided) => false,
-                // While a cluster recovers, its problem can move for a moment. That must not page again.
+                // While a cluster recovers, its problem can appear in another shard for a moment. That must not page again.
                 Severity::P1 if is_any_due && times.are_brief(hold) => false,
-                // Nor must a shard page again if it recovers later than the rest of the cluster.
+                // While the alert of the whole cluster is due, a shard that recovers later than the others pages only after a full hold.
                 Severity::P1 if is_cluster_due && !times.have_lasted(hold) => false,
                 Severity::P1 => self.anywhere.have_lasted(hold) && now.duration_since(last_seen) <= RECENT,
                 _ if self.held_back.contains_key(place) => false,
@@ -307,8 +311,8 @@ impl CheckAlerts {
         }
     }
 
-    /// Ends the alerts whose problem is long enough ago. An alert that may be inhibited does not wait for its last text to be read,
-    /// because it must end before its cause.
+    /// Ends the alerts whose problem has been over for long enough. An alert usually stays due until Prometheus has read its text about the
+    /// end. If it `may_be_inhibited`, it does not wait for that, because it must end before the alert of its cause.
     pub(super) fn end_past_alerts(
         &mut self,
         result: &CheckResult,
@@ -324,14 +328,15 @@ impl CheckAlerts {
         });
         self.pending_ends.retain(|(severity, _), _| *severity == result.severity);
 
-        // An alert that has just ended must be reported as 0, and any 0 of the check also ends its forgotten alerts.
+        // An alert that has just ended is reported with the value 0. The rules take any 0 of a check as the end of its forgotten alerts,
+        // too, so these cannot be kept.
         if self.due.len() < count {
             self.end_forgotten_alerts();
         }
     }
 
-    /// Ends the alerts of a check with an unknown result, if all of them must end. Their problems were seen to end earlier. If one
-    /// alert may go on, none ends, because the rules would take any 0 as the end of that alert, too.
+    /// Ends the alerts of a check whose result is unknown, if every one of them has reached its `ends_by`. If one alert may go on, none
+    /// ends, because the Prometheus rules would take the value 0 of any alert as the end of that alert, too.
     pub(super) fn end_while_unknown(&mut self, now: MonotonicTime) {
         if self.due.is_empty() || !self.due.values().all(|due| due.must_end(now)) {
             return;

@@ -1,7 +1,8 @@
-//! Ends an alert early if its problem is over, and it would mute a problem that it does not explain.
+//! Ends an alert early if its own problem is over, and it would inhibit the alert of a problem that it does not explain.
 //!
-//! Alertmanager inhibits by the labels of an alert, and cannot know that its problem has ended. So the exporter ends such an alert when
-//! the other problem must be sent. Symptoms of the old problem that are over end before it, because they would be sent alone.
+//! An alert stays due for a while after its problem, and Alertmanager inhibits by labels alone. So the exporter ends such an alert when the
+//! other problem must be sent. The alerts of past symptoms of the old problem end first, because they would otherwise lose their inhibitor
+//! and notify somebody.
 
 use super::check_alerts::{AlertKey, AlertsByCheck, CheckAlerts};
 use super::inhibitors::{Inhibitor, PresentProblem, list_inhibitors, to_labels};
@@ -12,7 +13,7 @@ use rce_cluster::model::finding::Severity;
 use rce_cluster::model::time::MonotonicTime;
 use rce_diagnosis::checks::{CHECKS, Check, list_causes_first, list_inhibiting_checks};
 
-/// Sets the time by which each alert must end. It is computed again in each poll, because the other problem may end first.
+/// Sets `ends_by` of each alert that must end early. The time is computed again in each poll, because the inhibited problem may end first.
 pub(super) fn set_early_ends(checks: &mut AlertsByCheck, now: MonotonicTime) {
     let mut is_any_due = false;
     for due in checks.values_mut().flat_map(|tracked| tracked.due.values_mut()) {
@@ -29,7 +30,7 @@ pub(super) fn set_early_ends(checks: &mut AlertsByCheck, now: MonotonicTime) {
             let mut inhibitors = list_inhibitors(checks, to_labels(check, &key), now);
             let Some(tracked) = checks.get_mut(check.code) else { continue };
 
-            // An alert that repeats its end may inhibit one that the person already has.
+            // If this alert was already sent, its inhibitors need not end early: the person has been notified.
             record_inhibition(tracked, &key, &inhibitors, now);
             if was_sent(tracked, &key, now) {
                 inhibitors.clear();
@@ -49,7 +50,8 @@ pub(super) fn set_early_ends(checks: &mut AlertsByCheck, now: MonotonicTime) {
     end_past_symptoms_first(checks, now);
 }
 
-/// The alerts of a check that are due, or will be due if their problems go on. It lists none for a check that nothing inhibits.
+/// Lists the alerts of a check that are due, or will be due if their problems go on. The list is empty for a check that no other check can
+/// inhibit.
 fn list_present_problems(checks: &AlertsByCheck, check: &Check) -> Vec<AlertKey> {
     let Some(tracked) = checks.get(check.code) else { return Vec::new() };
     let Some(severity) = tracked.severity else { return Vec::new() };
@@ -81,8 +83,8 @@ fn was_sent(tracked: &CheckAlerts, key: &AlertKey, now: MonotonicTime) -> bool {
     since.is_some_and(|since| now.duration_since(since) >= DELIVERY_TIME)
 }
 
-/// Finds the time from which none of the `inhibitors` explains the problem of an alert. Returns `None` if one of them explains it
-/// without a limit.
+/// Finds the time from which the alert `key` must be sent, because none of its `inhibitors` explains its problem from then on. Returns
+/// `None` if one of them explains the problem indefinitely.
 fn find_time_to_send(
     check: &Check,
     tracked: &CheckAlerts,
@@ -100,7 +102,8 @@ fn find_time_to_send(
     let mut latest = None;
     for inhibitor in inhibitors {
         let mut end = inhibitor.find_end_of_explanation(symptom, now)?;
-        // A P3 alert can wait for the usual end of its inhibitor. That end keeps a problem that returns from paging twice.
+        // A P3 alert is not urgent, so its inhibitor stays due for the usual time. The inhibitor then does not page twice if its problem
+        // returns.
         if *severity == Severity::P3 {
             end = end.max(inhibitor.usual_end);
         }
@@ -109,8 +112,8 @@ fn find_time_to_send(
     latest
 }
 
-/// Lets an alert end by the time `end`. If its finding about past events is still open, the alert first gets the time to report that
-/// they are over.
+/// Sets the latest end of an alert to `end`. An alert whose finding only sums up past events ends no sooner than `EXTRA_TIME_OF_CAUSE`
+/// after that finding, so that its text can still report that the events are over.
 fn set_end(tracked: &mut CheckAlerts, key: &AlertKey, mut end: MonotonicTime, now: MonotonicTime) {
     let Some(due) = tracked.due.get_mut(key) else { return };
 
@@ -126,7 +129,8 @@ fn set_end(tracked: &mut CheckAlerts, key: &AlertKey, mut end: MonotonicTime, no
     due.ends_by = Some(due.ends_by.unwrap_or(end).min(end));
 }
 
-/// Lets an alert whose problem is over end before the last of its inhibitors, so that it is not sent alone.
+/// Makes each alert whose problem is over end before the last of its inhibitors. Otherwise Alertmanager would send it when the inhibitor
+/// ends.
 fn end_past_symptoms_first(checks: &mut AlertsByCheck, now: MonotonicTime) {
     for check in list_causes_first() {
         let Some(tracked) = checks.get(check.code) else { continue };

@@ -1,8 +1,9 @@
 //! Keeps the forgotten alerts: those that fire in Prometheus although this exporter does not know them.
 //!
-//! An exporter knows no alerts after a start without its state file, and forgets them after a long time without results. Any 0 of
-//! a check ends such alerts. But Alertmanager drops that end while a cause inhibits it. So a check reports no 0 while a cause from
-//! that time goes on, and its rule keeps what fires.
+//! An exporter knows no alerts after a start without its state file, and forgets them after a long time without results. As soon as it
+//! reports any alert of a check with the value 0 (not due), the rules end the forgotten alerts of that check. But Alertmanager drops the
+//! resolved notification of an inhibited alert. So a check reports no 0 while a cause from that time goes on, and its rule keeps the
+//! forgotten alerts firing.
 
 use std::time::Duration;
 
@@ -14,11 +15,12 @@ use rce_diagnosis::checks::{Check, MAX_INHERITED_AGE, list_causes_first, list_in
 /// The time in which an exporter finds the problems that began before its start.
 const TIME_TO_FIND_CAUSE: Duration = Duration::from_secs(60);
 
-/// How long before the end of its cause a check with forgotten alerts reports its first 0. The rules wait for up to a minute before they
-/// accept that 0.
+/// How long before the end of its cause a check with forgotten alerts first reports an alert as not due. The Prometheus rules wait for up
+/// to a minute before they accept that report.
 const TIME_BEFORE_CAUSE: Duration = Duration::from_secs(75);
 
-/// Decides which checks report no 0 in this poll. The `unexplained` checks have an alert that must be sent.
+/// Decides which checks keep their forgotten alerts in this poll, by reporting no alert as ended. The `unexplained` checks have an alert
+/// that must be sent.
 pub(super) fn follow_causes(checks: &mut AlertsByCheck, unexplained: &[&Check], now: MonotonicTime) {
     for check in list_causes_first() {
         let Some(tracked) = checks.get(check.code) else { continue };
@@ -32,7 +34,8 @@ pub(super) fn follow_causes(checks: &mut AlertsByCheck, unexplained: &[&Check], 
         }
         let longest = if has_cause { MAX_INHERITED_AGE } else { TIME_TO_FIND_CAUSE };
 
-        // A forgotten alert must not inhibit a new one. The message about a new alert of the same check takes over its incident.
+        // Forgotten alerts end if they could inhibit an alert that must be sent. They also end if their own check has such an alert,
+        // because its notification replaces theirs.
         let is_in_the_way = unexplained.iter().any(|other| other.is(check) || check.can_inhibit(other));
 
         let Some(tracked) = checks.get_mut(check.code) else { continue };

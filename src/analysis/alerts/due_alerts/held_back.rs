@@ -17,7 +17,7 @@ use rce_diagnosis::checks::{AlertLabels, Check, CheckResult, find_check, list_in
 /// How long an alert waits at most for the hold of its cause.
 const MAX_WAIT: Duration = Duration::from_secs(90);
 
-/// Returns the places of a check whose problem has lasted for its hold, and whose alert still does not begin.
+/// Lists the places of a check whose alert is held back although the problem has lasted for its hold, each with the reason.
 pub(super) fn list_places(
     checks: &AlertsByCheck,
     result: &CheckResult,
@@ -69,8 +69,8 @@ pub(super) fn list_places(
     held_back
 }
 
-/// The cause that has held back an alert so far, if the problem of that cause is gone. A finding stops naming its cause at that
-/// moment, but may need a few more polls to close.
+/// Returns the code of the cause that has held back an alert so far, if the problem of that cause is gone. The finding stops naming its
+/// cause at that moment, but may need a few more polls to close, and must not alert meanwhile.
 fn find_ended_cause(
     checks: &AlertsByCheck,
     tracked: &CheckAlerts,
@@ -87,7 +87,9 @@ fn find_ended_cause(
     (!is_present).then_some(code)
 }
 
-/// The check that a finding names as its cause. Alertmanager cannot inhibit by a cause that only some findings of a check have.
+/// Returns the check with this `code`, which a finding names as its cause, if that check may hold back an alert of this `severity`. It must
+/// be at least as urgent, and older rules must have an alert for it. The exporter handles such causes itself, because Alertmanager cannot
+/// inhibit by a cause that only some findings of a check have.
 fn find_named_cause(checks: &AlertsByCheck, code: &str, severity: Severity) -> Option<&'static Check> {
     let cause = find_check(code)?;
     let is_as_urgent = checks.get(cause.code)?.severity? <= severity;
@@ -152,7 +154,7 @@ fn is_cause_due_by(
                 continue;
             }
 
-            // The cause may be decided later in this poll. Alertmanager then gets both alerts together.
+            // If the cause completes its hold in this poll, there is no need to wait: Alertmanager gets both alerts together.
             let due_at = since.plus(tracked.hold_time);
             let inhibits_now = !is_named && due_at <= now;
             if inhibits_now || tracked.due.contains_key(&(severity, place.clone())) {
@@ -164,7 +166,8 @@ fn is_cause_due_by(
     is_due_soon
 }
 
-/// The shards without a live node, while the outage goes on during which this exporter has started.
+/// Lists the shards without a live node. The list is empty unless the check may have forgotten alerts, as it has if the exporter started
+/// during an outage.
 fn list_shards_dead_at_start<'a>(tracked: &CheckAlerts, view: &'a ClusterView) -> BTreeSet<&'a str> {
     if tracked.forgotten_at.is_none() {
         return BTreeSet::new();

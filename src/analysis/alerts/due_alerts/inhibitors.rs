@@ -13,7 +13,7 @@ pub(super) struct Inhibitor {
     pub(super) key: AlertKey,
     /// When the alert ends if no further poll shows its problem, and if no other alert changes that time.
     pub(super) usual_end: MonotonicTime,
-    /// When the alert ends if no further poll shows its problem, with the changes by other alerts.
+    /// Like `usual_end`, but moved by `kept_until` and `ends_by` of the alert.
     pub(super) ends_at: MonotonicTime,
     /// When the alert's problem was last there; `None` unless a poll has shown that the problem is over.
     pub(super) over_since: Option<MonotonicTime>,
@@ -21,7 +21,7 @@ pub(super) struct Inhibitor {
     pub(super) has_finding: bool,
     /// Whether the alert is due only so that its end is sent.
     pub(super) repeats_end: bool,
-    /// Whether the alert fires whatever other exporters report.
+    /// Whether the alert certainly fires in Prometheus, whatever other exporters of the cluster report.
     pub(super) is_certain: bool,
 }
 

@@ -1,11 +1,11 @@
-//! Lets an alert that was sent end only when Alertmanager can send that end.
+//! Keeps an alert that was sent due until Alertmanager can send its resolved notification.
 //!
 //! Alertmanager drops the end of an inhibited alert, and Prometheus repeats an end for only 15 minutes. After a longer outage, the
 //! incident would stay open. Alertmanager would also take the next such alert for the old one, and send nothing. So the alert is
 //! *kept*: it stays due until shortly before the alerts that inhibit it end.
 //!
-//! Two alerts cannot be kept. One has ended just before its inhibitor began. The other would itself inhibit an alert that must be
-//! sent. Both are due once more at the end of a long outage, while they are still inhibited.
+//! Two kinds of alerts cannot be kept: an alert that ended just before its inhibitor began, and an alert that would itself inhibit one that
+//! must be sent. They become due once more near the end of a long outage, while they are still inhibited, so that they can end again.
 
 use std::time::Duration;
 
@@ -15,8 +15,8 @@ use crate::alerts::time_after_end::EXTRA_TIME_OF_CAUSE;
 use rce_cluster::model::time::MonotonicTime;
 use rce_diagnosis::checks::{Check, find_group_interval, list_causes_first};
 
-/// For how long an end may be inhibited. Prometheus repeats an end for 15 minutes, and the delays of rules and routes take the other 3 of
-/// them.
+/// The longest time for which an ended alert may be inhibited without losing its resolved notification. Prometheus repeats the end of an
+/// alert for 15 minutes, of which 3 are reserved for the delays of rules and routes.
 const MAX_INHIBITED_END: Duration = Duration::from_secs(720);
 
 /// The longest time from a decision of the exporter to its arrival in Alertmanager.
@@ -35,7 +35,7 @@ pub(super) fn keep_inhibited_alerts(checks: &mut AlertsByCheck, now: MonotonicTi
             follow_pending_end(tracked, &key, &inhibitors, now);
 
             let Some(due) = tracked.due.get_mut(&key) else { continue };
-            // An earlier exporter may have sent the same alert.
+            // The alert counts as sent if an earlier exporter may have sent it, or if none of its inhibitors is certain to fire.
             if tracked.forgotten_at.is_some() || !inhibitors.iter().any(|inhibitor| inhibitor.is_certain) {
                 due.was_always_inhibited = false;
             }

@@ -8,7 +8,7 @@ use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::finding::Finding;
 use rce_diagnosis::checks::CheckResult;
 
-/// Maximum number of alerts of a check. One that concerns more places still fires.
+/// Maximum number of alerts of one check. If the check has findings in more places, the further places get no alert.
 const MAX_PLACES: usize = 200;
 
 #[derive(Default)]

@@ -12,11 +12,12 @@ use crate::alerts::time_after_end::time_after_end;
 use rce_cluster::model::finding::{CheckState, Planning};
 use rce_diagnosis::checks::{Check, CheckResult};
 
-/// How long an ended alert keeps its text. A ruler with `query_offset` evaluates the past, but reads the texts of the present.
+/// How long an ended alert keeps its text. A rule evaluator with `query_offset` decides alerts from past samples, but reads their texts
+/// from the present ones.
 const TEXT_AFTER_END: Duration = Duration::from_secs(180);
 
-/// The text of a kept alert is renewed only within this time before the alert ends. Each earlier change would be a series that nobody
-/// reads.
+/// For an alert that stays due only because it is inhibited, the text about its end is renewed only within this time before the alert ends.
+/// Each earlier change would make a new series that nobody reads.
 const RENEWED_BEFORE_END: Duration = Duration::from_secs(55);
 
 impl CheckAlerts {
@@ -76,8 +77,8 @@ impl CheckAlerts {
         }
     }
 
-    /// Returns a 0 for the whole cluster if the check has no problem but those of its due alerts. With that 0, the rules end the
-    /// alerts of exporters that are gone.
+    /// Returns a cluster-wide alert that is not due (the value 0), if all problems of the check already have a due alert. That value makes
+    /// the Prometheus rules end the alerts that are left from exporters that are gone.
     pub(super) fn report_no_other_alert(&self, result: &CheckResult, places: &Places<'_>) -> Option<Alert> {
         if self.keeps_forgotten || matches!(result.state, CheckState::Unknown(_)) {
             return None;

@@ -167,7 +167,7 @@ impl StopSimulation<'_> {
         stopped: &BTreeSet<usize>,
         answer: &mut StopAnswer,
     ) {
-        // After a simulated handover, the vote of a shard still has the id of its present owner.
+        // The lost votes are found by slots, because after a simulated handover a vote still has the id of the real owner.
         let view = self.context.view;
         let lost = SlotSet::union_of(find_stopped_owners(shards, stopped).map(|shard| &shard.slots));
         if lost.is_empty() {
@@ -296,7 +296,8 @@ fn no_candidate_left(shard: &ShardRoles, primary: &Member) -> Reason {
     Reason { code: "no_failover_candidate", content: Finding::new(subject(&shard.slots, primary), summary) }
 }
 
-/// Whether a primary needs replicas to accept writes, and refuses CONFIG GET. INFO counts good replicas only if it needs some.
+/// Whether a primary has `min-replicas-to-write` set to an unknown value, as when it refuses CONFIG GET. INFO shows that the setting is in
+/// use, because only then does it have `min_slaves_good_slaves`.
 fn requires_unknown_replicas(primary: &Member) -> bool {
     let has_count = |snapshot: &NodeSnapshot| snapshot.text("min_slaves_good_slaves").is_some();
     primary.setting("min-replicas-to-write").is_none() && primary.snapshot.as_deref().is_some_and(has_count)

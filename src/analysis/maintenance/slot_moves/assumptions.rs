@@ -1,4 +1,5 @@
-//! Which loads of a plan were not measured per slot. The plan assumes that they are even, and so cannot promise them.
+//! Reports which measures of a plan are not known per slot. The plan assumes that they are spread evenly over the slots of a node, so its
+//! figures for them are estimates.
 
 use super::{Measure, MovePlan};
 

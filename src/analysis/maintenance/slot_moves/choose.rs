@@ -115,7 +115,7 @@ struct Planner<'a> {
     limits: &'a Limits,
     /// Whether each node has too little memory for the next slot, even if nothing else moves.
     is_full: Vec<bool>,
-    /// The last slot that did not fit into the memory of its target, with its size; an example for the reader.
+    /// The last slot that did not fit into the memory of its target, with its size in bytes. The plan's obstacle names it as an example.
     refused: Option<(u16, f64)>,
     /// Whether memory limited the last batch, so that another one is needed.
     is_limited: bool,
@@ -123,7 +123,7 @@ struct Planner<'a> {
 
 struct Choice {
     slots: SlotSet,
-    /// What is missing of the amount; negative if the slots have more.
+    /// The load that remains to be moved after these slots; negative if they have more load than was wanted.
     left: f64,
     /// The first slot that did not fit into the memory, with its size.
     refused: Option<(u16, f64)>,
@@ -182,7 +182,8 @@ impl Planner<'_> {
         batch
     }
 
-    /// The heaviest slot of a node with its load, if that exceeds an even share. A move would only overload another node.
+    /// Returns the heaviest slot of a node with its load, if that slot alone exceeds a node's even share. Such a slot stays, because moving
+    /// it would only overload another node.
     fn find_oversized_slot(&self, index: usize, mean: f64) -> Option<(u16, f64)> {
         let loads = self.nodes[index].slots.iter().map(|(slot, load)| (*slot, load.get(self.measure)));
         let heaviest = loads.max_by(|one, other| one.1.total_cmp(&other.1))?;
@@ -265,7 +266,7 @@ impl Planner<'_> {
         level
     }
 
-    /// Chooses slots of about the amount of a transfer, with at most `max_bytes`.
+    /// Chooses slots of the source whose loads add up to about the amount of the transfer, and whose size is at most `max_bytes`.
     fn choose_slots(&self, transfer: &Transfer, max_bytes: f64) -> Choice {
         let source = &self.nodes[transfer.source];
         let mut candidates: Vec<(&u16, &Load)> = source.slots.iter().collect();
@@ -289,7 +290,7 @@ impl Planner<'_> {
         let mut bytes = 0.0;
         let mut slots = SlotSet::new();
         let mut refused = None;
-        // Slots without load move only if they are in the way of one that has some.
+        // A slot without load moves only if the server moves slots in order, and a later slot with load has to move.
         let mut without_load = Vec::new();
         for (slot, load) in candidates {
             let amount = load.get(self.measure);

@@ -6,13 +6,14 @@ use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::slots::SlotSet;
 use rce_diagnosis::checks::{Context, format_redis_cli, format_redis_cli_cluster};
 
-/// Time in which the slots of a source without data must have moved.
+/// Seconds that a move may take if its source has no data. The limit grows with the source's memory.
 const MOVE_SECONDS: u64 = 3600;
 
 /// Time in which the source must show the new owner when a move has ended.
 const PROOF_SECONDS: u64 = 30;
 
-/// A test that succeeds on a Valkey source if no migration runs. It also succeeds without a reply, but the proof after it then fails.
+/// A shell test that succeeds on a Valkey source if no migration runs. It also succeeds if the node does not reply, but the next command,
+/// which verifies the new owner, then fails.
 const MIGRATIONS_ENDED: &str = r#"! "$@" CLUSTER GETSLOTMIGRATIONS | grep -A1 -x state | grep -qvxE "state|--|success|failed|cancelled""#;
 
 /// Succeeds on a Redis target if no migration runs.
@@ -30,7 +31,7 @@ pub enum MoveCommand {
 }
 
 impl MoveCommand {
-    /// Finds out what all primaries can do, from their replies.
+    /// Chooses the best command that all primaries support, judging by their replies.
     pub(super) fn detect(view: &ClusterView) -> Self {
         let mut tasks = view.primaries().map(|member| member.cluster_info()?.active_migrations);
         if view.primaries().all(has_migrateslots) {

@@ -22,7 +22,7 @@ use rce_trackers::counters::measure_growth;
 use rce_trackers::requests::NodeRequests;
 use rce_trackers::statistics::lower_median;
 
-/// Number of commands between the two readings below which the load of a single slot is chance.
+/// A slot with fewer commands than this between the two readings gets the mean load of such slots, because its own count is mostly chance.
 const MIN_COMMANDS_OF_SLOT: f64 = 10.0;
 
 /// The CPU time of a slot between two readings counts up to this multiple of its median, or up to [`ALWAYS_COUNTED_MICROS`]. For example,
@@ -180,8 +180,9 @@ fn bytes_by_slot(snapshot: &NodeSnapshot, statistics: &SlotStatistics) -> BTreeM
     stats.filter_map(|stat| Some((stat.slot, stat.memory_bytes? as f64))).collect()
 }
 
-/// The weights by which the commands of a node are divided among its slots: CPU time, or traffic on a nearly idle node. A slot
-/// with most of the CPU time is hot in any case, even if other slots have larger values.
+/// Returns the weights by which the commands of a node are divided among its slots. They are the CPU times of the slots, or their network
+/// traffic if the node is nearly idle. CPU time is still used if one slot has more than half of it, because that slot is hot even if others
+/// transfer more bytes.
 fn weigh_slots(snapshot: &NodeSnapshot, statistics: &SlotStatistics, seconds: f64) -> BTreeMap<u16, f64> {
     let work = work_by_slot(snapshot, statistics);
     let micros: f64 = work.values().sum();
@@ -201,8 +202,8 @@ fn weigh_slots(snapshot: &NodeSnapshot, statistics: &SlotStatistics, seconds: f6
     if traffic.is_empty() { work } else { traffic }
 }
 
-/// CPU time that each slot took from the first reading to the last, where the server measures it. Servers measure it by the clock:
-/// if the kernel interrupts one command, that counts like thousands. Such peaks are cut off.
+/// Returns the CPU time of each slot from the first reading to the last, if the server measures it. Servers measure elapsed time, so a
+/// command that the kernel interrupts can count like thousands of commands. Such peaks are cut off.
 fn work_by_slot(snapshot: &NodeSnapshot, statistics: &SlotStatistics) -> BTreeMap<u16, f64> {
     let readings = [&statistics.first].into_iter().chain(&statistics.between).chain([&statistics.last]);
     let mut counters: BTreeMap<u16, Vec<u64>> = BTreeMap::new();

@@ -6,14 +6,14 @@ use super::{Load, NodeLoad};
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::migration::{MigrationLogEntry, MigrationStatus};
 
-/// Shortest duration of a migration, in seconds, from which a speed is computed: some logs have whole seconds.
+/// Migrations that took fewer seconds than this are ignored, because some servers log their times only in whole seconds.
 const MIN_SECONDS: f64 = 2.0;
 
 /// Bytes per second of the migrations that succeeded, by the present size of their slots; `None` if no log contains one that
 /// was long enough.
 pub fn measure_past_speed(view: &ClusterView, nodes: &[NodeLoad]) -> Option<f64> {
     let entries = view.snapshots().flat_map(|snapshot| snapshot.migration_log.iter().flatten());
-    // Source and target log the same migration.
+    // The map is keyed by name, so that a migration counts once although its source and its target both log it.
     let migrations: BTreeMap<&str, (f64, f64)> = entries
         .filter(|entry| entry.status == MigrationStatus::Succeeded)
         .filter_map(|entry| Some((&*entry.name, (size_of(entry, nodes), duration_of(entry)?))))

@@ -24,7 +24,7 @@ pub(in crate::paste) fn add_results(
 ) {
     let seed = Vec::from_iter(report.find_seed().cloned().map(Target::Tcp));
     for result in results.iter_mut().filter(|result| result.state.findings().is_empty()) {
-        // Other replies show that the owners serve their slots, and only redis-cli has not reached them.
+        // If other replies have cleared the check, nodes that only redis-cli did not reach must not make it fire.
         let is_disproved = result.state == CheckState::Clear && !report.unreachable.is_empty();
         let findings = match result.check {
             check if check.is(&CLUSTER_NOT_FORMED) => find_empty_cluster(report),
@@ -50,16 +50,16 @@ pub(in crate::paste) fn add_results(
     }
 }
 
-/// The findings of one check; `None` if the report does not decide it.
+/// The findings of one check; `None` if the report does not show whether the check is clear.
 type Decision = Option<Vec<Finding>>;
 
-/// The primaries that claim slots, each with them.
+/// Lists the primaries that claim slots, each with its slots.
 fn list_owners(report: &Report) -> impl Iterator<Item = (&CheckedNode, &SlotSet)> {
     let primaries = report.nodes.iter().filter(|node| node.is_primary);
     primaries.filter_map(|node| Some((node, node.slots.as_ref().filter(|slots| !slots.is_empty())?)))
 }
 
-/// The number of primaries with slots; `None` unless they have all slots.
+/// Counts the primaries that have slots. Returns `None` unless they claim all 16384 slots between them.
 pub(in crate::paste) fn count_owners_of_all_slots(report: &Report) -> Option<usize> {
     let is_complete = SlotSet::union_of(list_owners(report).map(|(_, slots)| slots)) == SlotSet::all();
     is_complete
@@ -211,7 +211,7 @@ fn find_disagreement(report: &Report) -> Decision {
 /// Finds slots with an open migration. No report clears this check, because redis-cli does not show atomic migrations.
 fn find_open_slots(report: &Report) -> Decision {
     let open = report.open.as_ref()?;
-    // The replicas of Valkey repeat the state of their primaries.
+    // Replicas are left out, because in Valkey they repeat the open slots of their primaries.
     let replicas: BTreeSet<_> =
         report.nodes.iter().filter(|node| !node.is_primary).map(|node| &node.address).collect();
     let states = report.open_on_nodes.iter().filter(|((_, address), _)| !replicas.contains(address));
@@ -267,6 +267,6 @@ fn find_missing_replicas(report: &Report, wanted: Option<usize>) -> Decision {
         );
     }
 
-    // The nodes that were not reached may be all replicas of the cluster.
+    // A report without any replica proves nothing if nodes were not reached, because those may be the replicas.
     (wanted > 0 || report.unreachable.is_empty()).then_some(findings)
 }

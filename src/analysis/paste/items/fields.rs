@@ -81,12 +81,12 @@ fn find_item(words: &[&str], at: usize) -> Option<Item> {
     let value = match next.filter(|word| *word != "#" && split_field(word).is_none()) {
         // Client libraries print a space after the colon.
         Some(next) if value.is_empty() => next.to_owned(),
-        // Managed services are recognised by two words.
+        // The field `os` keeps its second word, because managed services are recognised by the first two.
         Some(next) if key == "os" => format!("{value} {next}"),
         _ => value.to_owned(),
     };
 
-    // A remark may follow without a space.
+    // Cuts off a remark that follows the value without a space.
     let value = value.split(|c: char| c == '#' || c == '<' || !c.is_ascii()).next().unwrap_or_default();
     Some(Item::Field(key.to_owned(), value.trim_end_matches([',', '}', '"', '\'']).to_owned()))
 }
@@ -101,7 +101,7 @@ fn split_field(word: &str) -> Option<(&str, &str)> {
     let is_key = key.starts_with(|c: char| c.is_ascii_lowercase())
         && key.chars().all(|c| c.is_ascii_alphanumeric() || "_-|.".contains(c))
         && (key.contains('_') || SHORT_KEYS.contains(&key.trim_end_matches(|c: char| c.is_ascii_digit())));
-    // A prompt can have a host name with an underscore.
+    // A word that ends with `>` is a prompt, such as `my_host:6379>`, and not a field.
     (is_key && !value.ends_with('>')).then_some((key, value))
 }
 

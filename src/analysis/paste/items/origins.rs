@@ -44,7 +44,8 @@ const HEADING_MARKS: [&str; 4] = ["==", "--", "#", "::::"];
 
 #[derive(Clone, Default)]
 pub(in crate::paste) struct Origin {
-    /// The words about the node, by which origins are compared. They may contain a password, and are never shown.
+    /// The words of the line that can identify a node. Replies with equal names may be from the same node. The words may contain a
+    /// password, so they are never shown.
     pub(in crate::paste) name: Arc<str>,
     /// The address that the line names.
     pub(in crate::paste) address: Option<Address>,
@@ -85,7 +86,8 @@ pub(super) fn find_origin(words: &[&str]) -> Option<Origin> {
     })
 }
 
-/// The words of a text that can tell nodes apart: the same for `7000/nodes.conf` and `7000/info.txt`.
+/// Reduces a file name, heading or command line to the words that can tell nodes apart. For example, `7000/nodes.conf` and `7000/info.txt`
+/// both become `7000`.
 pub(in crate::paste) fn build_name(text: &str) -> String {
     let text = text.to_lowercase();
     let words = text.split(|c: char| !c.is_alphanumeric());
@@ -99,7 +101,7 @@ fn is_command(words: &[&str]) -> bool {
     let is_bare = words.len() <= 3
         && words.iter().any(|word| word.eq_ignore_ascii_case("info") || word.eq_ignore_ascii_case("nodes"))
         && build_name(&words.join(" ")).is_empty();
-    // The second line of a command.
+    // A short line that begins with a filter such as `grep` is the second line of a command.
     let is_continued = words.first().is_some_and(|word| is_filter(word)) && words.len() <= 4;
     runs_client || reads_file || is_bare || is_continued
 }
@@ -117,7 +119,7 @@ pub(super) fn parse_address(text: &str) -> Option<Address> {
 }
 
 fn find_address_in_flags(words: &[&str]) -> Option<Address> {
-    // A line with several commands is followed by the replies of several nodes.
+    // A line with several calls of redis-cli has no single address, because the replies of several nodes follow it.
     let client = words.iter().positions(|word| word.contains("-cli")).exactly_one().ok()?;
     let value = |flag: &str| words[client..].windows(2).find(|pair| pair[0] == flag).map(|pair| pair[1]);
     let host = value("-h");

@@ -1,7 +1,7 @@
 //! Recognises the statements of `redis-cli --cluster check`, of valkey-cli and of redis-trib.
 //!
-//! They are found by their words anywhere in a line: logs put prefixes before them, and web pages join lines. The first word of a line
-//! often has the rest of a colour before it, as in `[0mM:`, so no phrase begins with that word.
+//! Statements are found by their words anywhere in a line, because logs put prefixes before them, and web pages join lines. The first word
+//! of a line is often glued to the rest of a colour code, as in `[0mM:`, so the patterns do not require that word to match exactly.
 
 use super::origins::parse_address;
 use super::{DEFAULT_PORT, find_id};
@@ -118,7 +118,8 @@ fn parse_slots(list: &str) -> Option<SlotSet> {
         .collect()
 }
 
-/// Parses the first word as `12000,12001.`. Without the full stop, the last number of several may be cut off.
+/// Parses a list of open slots such as `12000,12001.` from the first word. If the full stop is missing, the last of several numbers is
+/// dropped, because it may be cut off.
 fn parse_open_slots(words: &[&str]) -> SlotSet {
     let word = words.first().copied().unwrap_or_default();
     let whole = word.split_once('.').or_else(|| word.rsplit_once(',')).map_or(word, |(whole, _)| whole);

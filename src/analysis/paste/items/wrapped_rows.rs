@@ -14,10 +14,12 @@ use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::slots::SlotSet;
 use rce_cluster::parse::parse_node_row;
 
-/// How many bytes of a text decide its width: more than a table of 2000 nodes. These bytes are read three times, before any limit applies.
+/// Number of bytes from which the wrapping width of a text is determined: more than a table of 2000 nodes. The sample is limited because it
+/// is scanned three times before any other limit applies.
 const SAMPLE_BYTES: usize = 512 << 10;
 
-/// Up to this many slots that other rows also have may be stray numbers. They do not show that rows are wrapped.
+/// A width must add more than this many duplicate slots to be preferred to no wrapping. Fewer may be stray numbers after a row, such as the
+/// reply to another command.
 const MAX_STRAY_NUMBERS: u64 = 8;
 
 #[derive(Default)]
@@ -36,13 +38,14 @@ impl SlotOwners {
     }
 }
 
-/// The width at which the rows of a text are wrapped, and their slots. A width counts only if the joined text has more rows or slots: a
-/// line that a mail program has wrapped between two words can have the full width, too.
+/// Finds the width at which the rows of a text are wrapped, if they are, and the slots of these rows. A width counts only if joining lines
+/// at it yields more rows or slots, because a line that a mail program has wrapped between two words can have the full width, too.
 pub(super) fn find_width(text: &str) -> (Option<usize>, SlotOwners) {
     let text = take_sample(text);
     let rows = text.lines().filter(|line| begins_with_row(line));
     let longest = rows.map(|line| line.chars().count()).max();
-    // A space in the last column is often lost. Of equal results, the last one counts.
+    // The width may be one more than the longest line, because a space in the last column is often lost. If widths give equal results, the
+    // last in this list wins.
     let widths = [longest.map(|it| it + 1), longest, None].into_iter().dedup();
     let results = widths.map(|width| (width, find_owners(text, width)));
     results

@@ -61,7 +61,7 @@ fn write_table(table: &Part, own: &Address, number: usize) -> String {
         rows.push(columns.join(" "));
     }
 
-    // The parser needs to know whose table it is. This row stands for that node, which may have another row, too.
+    // The parser needs a row with the flag `myself`, so one with a made-up id is added. The node may have its real row in the table, too.
     if table.own_id().is_none() {
         rows.push(format!(
             "ffffffffffffffffffffffffffffffff{number:08x} {host}:{port} myself,noflags - 0 0 0 connected"
@@ -85,7 +85,7 @@ fn write_fields(parts: &[Part], kind: ReplyKind) -> Option<String> {
         lines.push("role:slave".to_owned());
     }
 
-    // Servers before 5.0 lack this field, and people leave it out.
+    // The fragmentation fields are computed if they are missing: servers before 5.0 lack the bytes, and people leave lines out.
     let [resident, used] = ["used_memory_rss", "used_memory"].map(|key| fields.get(key)?.parse::<i64>().ok());
     if let (Some(resident), Some(used), None) = (resident, used, fields.get("mem_fragmentation_bytes")) {
         lines.push(format!("mem_fragmentation_bytes:{}", resident.saturating_sub(used)));

@@ -125,7 +125,7 @@ impl Fault {
         }
     }
 
-    /// Whether a correct line gets this fault if it loses its end.
+    /// Whether this fault can result from cutting off the end of a correct line.
     pub(super) fn may_be_missing_end(self) -> bool {
         matches!(self, Self::VariableWithoutValue | Self::TooFewColumns(_) | Self::OpenSlot(_))
     }
@@ -139,7 +139,7 @@ impl Fault {
             Self::RepeatedNode { earlier } => {
                 return format!("The line has the same node id as line {earlier}.");
             }
-            // The source code of the two versions of Redis has this rule. Later releases correct the id.
+            // Redis 7.2.6 and 7.4.1 are named because their source code has this rule. Later releases correct the shard id instead.
             Self::OtherShardId { primary_line } => {
                 return format!(
                     "This replica has another shard id than its primary in line {primary_line}. Older releases refuse that, \

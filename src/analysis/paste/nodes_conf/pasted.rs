@@ -21,7 +21,7 @@ const VARS_WORDS: usize = 5;
 #[derive(Default)]
 pub(super) struct PastedTable {
     pub(super) lines: Vec<Line>,
-    /// Whether the text has nothing else, so that nothing suggests a selection of lines.
+    /// Whether the table is the whole text. Only then does it count as the whole file, and not as an excerpt.
     pub(super) is_whole_text: bool,
 }
 
@@ -60,7 +60,7 @@ impl TableFinder {
     fn add(&mut self, line: Line) {
         if is_row(&line.text) {
             let id = first_word(&line).to_owned();
-            // The table of another node begins.
+            // A repeated node id means that the table of another node begins.
             if self.ids.contains(&id) {
                 self.end_table();
             }
@@ -72,13 +72,14 @@ impl TableFinder {
         if first_word(&line) == "vars" || self.is_cut_end(&line) {
             self.lines.push(line);
         } else if !line.text.is_empty() {
-            // This line may be the rest of a wrapped row.
+            // This line may be the rest of a wrapped row, so the previous line is dropped as possibly incomplete.
             self.lines.pop();
         }
         self.end_table();
     }
 
-    /// Whether the text ends in the first words of a further line. After a single row, they may be the rest of that row.
+    /// Whether the text is cut off in this line, within the node id of another row or within the word `vars`. It is false after a single
+    /// row, because the line may then be the wrapped rest of that row.
     fn is_cut_end(&self, line: &Line) -> bool {
         let first = first_word(line);
         let is_beginning = is_hexadecimal(first) || "vars".starts_with(first);
@@ -108,7 +109,7 @@ fn is_hexadecimal(word: &str) -> bool {
     word.bytes().all(|byte| byte.is_ascii_hexdigit())
 }
 
-/// Whether no reply to CLUSTER NODES has such a line.
+/// Whether a line can only come from a `nodes.conf`, and not from a reply to CLUSTER NODES.
 fn is_only_in_file(line: &Line) -> bool {
     "vars".starts_with(first_word(line)) || line.text.contains(",shard-id=")
 }
