@@ -32,7 +32,7 @@ use rce_polling::query::Connector;
 /// How long a connection and its TLS handshake may take.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The flag for the password of the person. `-` is the first line of standard input.
+/// The flag that names the file with the operator's password. With the value `-`, the password is the first line of standard input.
 pub(super) const PASSWORD_FILE: &str = "--cluster.password-file";
 
 const TLS_SCHEME: &str = "rediss://";
@@ -49,7 +49,7 @@ const NEEDED_COMMANDS: [CommandId; 6] = [
     CommandId::CommandStats,
 ];
 
-/// The way into a cluster.
+/// Everything that is needed to connect to a cluster: its seeds, its TLS settings and the logins.
 #[derive(Clone)]
 pub(super) struct Access {
     /// The configuration of the cluster, with the configured login. Without configured seeds, its seed is the first address in
@@ -64,18 +64,19 @@ pub(super) struct Access {
     username: String,
     /// Whether the password was typed, or came through a pipe.
     has_password_from_input: bool,
-    /// The addresses that were found from the configured seeds. Only they get the login of the configuration.
+    /// The configured seeds and the nodes that were discovered from them. The configured login is sent only to these addresses.
     configured_nodes: BTreeSet<Target>,
     /// The commands that the next poll leaves out.
     unneeded: Vec<CommandId>,
-    /// The arguments that are names of pods or hosts. Only for them does a poll wait for DNS.
+    /// The arguments that are names of pods or hosts. A poll waits for the DNS names of the nodes only if there is such an argument.
     host_names: Vec<String>,
-    /// Where an exporter with this configuration listens, until it has been asked for names.
+    /// The address of a running exporter with the same configuration, which may know the host names of nodes. It is queried at most
+    /// once, and is `None` afterwards.
     exporter: Option<Web>,
 }
 
 impl Access {
-    /// Reads the configuration. `nodes` are the arguments that name nodes, and `password` is that of the environment.
+    /// Reads the configuration. `nodes` are the arguments that name nodes, and `password` comes from the environment.
     pub(super) fn new(
         command: &Repair,
         nodes: &[&String],
@@ -135,7 +136,8 @@ impl Access {
         let has_tls_flags = !given.flags.is_empty();
         let count = given.seeds.len();
 
-        // Flags for TLS are only valid with a seed.
+        // The configuration accepts TLS flags only together with a seed. So a placeholder seed is added if there is none, and removed
+        // below.
         given.seeds.resize(count.max(1), "localhost".to_owned());
         let (mut arguments, _) = load_cluster(&given, &[])?;
         arguments.seeds.truncate(count);
@@ -151,7 +153,7 @@ impl Access {
         Ok(this)
     }
 
-    /// Where to connect for an address, by `address_map`.
+    /// Translates an address with `address_map`. An address without an entry is returned unchanged.
     pub(super) fn translate(&self, target: Target) -> Target {
         match &target {
             Target::Tcp(address) => self.cluster.address_map.get(address).cloned().unwrap_or(target),
@@ -164,7 +166,6 @@ impl Access {
         Some(&*self.cluster.name).filter(|name| *name != UNNAMED)
     }
 
-    /// The configuration of the cluster.
     pub(super) fn cluster(&self) -> &Cluster {
         &self.cluster
     }
@@ -203,9 +204,10 @@ impl Access {
         }
     }
 
-    /// Polls the cluster. A node keeps the name that it had in the previous poll, or that a running exporter remembers.
+    /// Polls the cluster. A node keeps the host name that it had in the previous poll, or that a running exporter remembers.
     ///
-    /// `first` is the first poll of the run. If the seeds lead to another cluster by now, its other nodes are the seeds.
+    /// `first` is the first poll of the run. If the seeds now lead to another cluster, the poll is repeated with the remaining
+    /// addresses of `first` as seeds.
     pub(super) async fn poll(&mut self, previous: &ClusterView, first: &ClusterView) -> Arc<ClusterView> {
         let is_other = |view: &ClusterView| {
             first.members.len() > 1
@@ -259,7 +261,8 @@ impl Access {
         if without_login.has_reply() { without_login } else { view }
     }
 
-    /// Whether a configured node is a seed, or a member that replied in the previous poll.
+    /// Whether a node of the configured cluster serves as a seed of the next poll: it is a configured seed, or it replied in the
+    /// previous poll.
     fn is_configured_seed(&self, node: &Target, previous: &ClusterView) -> bool {
         self.cluster.seeds.contains(node)
             || previous.members.iter().any(|member| member.replies_at() == Some(node) && member.is_up())
@@ -287,7 +290,8 @@ impl Access {
     async fn poll_from(&self, seeds: Vec<Target>, credentials: Credentials) -> Arc<ClusterView> {
         let mut poller = self.create_poller(seeds, credentials);
         let view = poller.poll().await.view;
-        // A connection reads the settings one by one after the server has refused to send all at once.
+        // An older server refuses a `CONFIG GET` with several settings. The connection then reads them one by one, which takes a second
+        // poll.
         let needs_second_poll =
             view.members.iter().any(|node| node.has_feature(Feature::SeveralSettings) == Some(false));
         if needs_second_poll { poller.poll().await.view } else { view }
@@ -304,8 +308,8 @@ impl Access {
     }
 }
 
-/// The commands that no decision needs. A server counts each that it lacks as a failed request, so shard ids are read only from those
-/// that are known to have them.
+/// Lists the commands of a poll that `repair` does not need. Shard ids are read only if the previous poll shows that the servers
+/// support them, because a server counts an unknown command as a failed request.
 fn list_unneeded_commands(previous: &ClusterView) -> Vec<CommandId> {
     let mut known = previous.members.iter().filter_map(|node| node.has_feature(Feature::ShardIds));
     let has_shard_ids = known.all_equal_value() == Ok(true) && !previous.facts.is_managed();
@@ -318,7 +322,7 @@ fn list_unneeded_commands(previous: &ClusterView) -> Vec<CommandId> {
 fn list_addresses(command: &Repair, nodes: &[&String], has_configuration: bool) -> Vec<String> {
     let with_port = nodes.iter().copied().filter(|name| parse_target(name).is_some() || name.contains("://"));
     let mut addresses = Vec::from_iter(command.seeds.iter().chain(with_port).cloned());
-    // A person who fills in an address writes no scheme.
+    // A person who adds an address to a printed command leaves out the scheme. So one `rediss://` applies to all addresses.
     if addresses.iter().any(|name| name.starts_with(TLS_SCHEME)) {
         let plain = addresses.iter_mut().filter(|name| !name.contains("://") && !name.starts_with('/'));
         for name in plain {

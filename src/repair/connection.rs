@@ -35,12 +35,12 @@ const CHUNK: usize = 64 << 10;
 /// The most memory of one reply, in bytes. The largest ones list all keys of a slot.
 const REPLY_LIMIT: usize = 256 << 20;
 
-/// The most bytes of the value of a key. By default a server accepts no longer value. The limit is raised only for a key that the
-/// server reports as larger.
+/// The default limit for the value of a key, in bytes: just above the 512 MiB that a server accepts by default. The limit is raised
+/// only for a key that the server reports as larger.
 pub(super) const VALUE_LIMIT: usize = 513 << 20;
 
-/// Whether the person has agreed to changes. All connections of a run share it, and refuse each change without it. A dry run never
-/// has it.
+/// Whether the person has agreed to changes. All connections of a call share this flag, and refuse to send a command that changes a
+/// server until it is set. A dry run never sets it.
 #[derive(Clone, Default)]
 pub(super) struct Consent(Rc<Cell<bool>>);
 
@@ -57,7 +57,7 @@ impl Consent {
 /// An open connection. After [`RepairError::NoReply`] it cannot be used again.
 pub(super) struct Connection {
     pub(super) target: Target,
-    /// How long the server may neither read nor send a byte.
+    /// The idle timeout: how long the server may go without accepting or sending a byte.
     pub(super) patience: Duration,
     /// The most bytes of the value of a key.
     pub(super) value_limit: usize,
@@ -161,7 +161,8 @@ impl Connection {
         checked.collect()
     }
 
-    /// Selects a database, unless it is selected. Use no other way to send SELECT.
+    /// Selects a database, unless it is selected already. Never send `SELECT` in another way, because the connection remembers its
+    /// database.
     pub(super) async fn select(&mut self, database: u32) -> Result<()> {
         if self.database != database {
             self.call(&["SELECT", &database.to_string()]).await?;
@@ -187,8 +188,8 @@ impl Connection {
         Ok(value.and_then(|(_, value)| value.text()).map(str::to_owned))
     }
 
-    /// Fails if the login may not run this command. A server tests that when it queues a command in a transaction, which is then
-    /// discarded. Nothing is known if the login may not use transactions.
+    /// Fails if the login may not run this command, without running it. The command is queued after `MULTI`, which makes the server
+    /// check the permission, and is then discarded. If `MULTI` itself is refused, the check passes.
     pub(super) async fn check_permission(&mut self, words: &[impl AsRef<[u8]>]) -> Result<()> {
         if self.call_unchecked(&["MULTI"]).await.is_err() {
             return Ok(());
@@ -245,7 +246,7 @@ impl Connection {
         Ok(())
     }
 
-    /// The next reply, also if it is an error.
+    /// Reads the next reply. An error reply is returned as a reply, and not as `Err`.
     pub(super) async fn read(&mut self) -> Result<Reply> {
         self.decode(ReplyDecoder::new(REPLY_LIMIT), REPLY_LIMIT).await
     }
@@ -288,12 +289,13 @@ impl Connection {
         }
     }
 
-    /// Turns an error reply to this command into an error.
+    /// Converts an error reply to `command` into a `RepairError`. Any other reply is returned unchanged.
     pub(super) fn check(&self, command: &str, reply: Reply) -> Result<Reply> {
         let Reply::Error { code, text } = reply else { return Ok(reply) };
         let node = self.target.clone();
         let command = command.to_owned();
-        // A server repeats the arguments of an unknown command, and those of MIGRATE have a password.
+        // The error for an unknown command repeats its arguments. They are cut off, because the arguments of MIGRATE contain a
+        // password.
         let text = text.split(", with args beginning with").next().unwrap_or_default().to_owned();
         Err(match &*code {
             NOPERM => RepairError::Denied { node, command, text },

@@ -1,4 +1,4 @@
-//! The operation `cut-aof`: cuts a flush command, and all after it, off the copy of an AOF.
+//! The operation `cut-aof`: truncates a copy of an AOF before a `FLUSHALL` or `FLUSHDB`.
 
 use std::fs::{self, File};
 use std::io::{self, Read, Seek, SeekFrom};
@@ -166,7 +166,7 @@ fn check_is_copy(paths: &[PathBuf], sizes: &[u64]) -> Result<()> {
         let is_same = |link: &Path| {
             link.metadata().is_ok_and(|other| (other.dev(), other.ino()) == (metadata.dev(), metadata.ino()))
         };
-        // The mode of the link shows how the file was opened.
+        // A link in `/proc/PID/fd` has the owner's write permission if the file is open for writing.
         let is_written = |link: &Path| link.symlink_metadata().is_ok_and(|link| link.mode() & 0o200 != 0);
         let processes = fs::read_dir("/proc").into_iter().flatten().flatten();
         let mut links = processes

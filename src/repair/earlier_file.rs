@@ -14,17 +14,19 @@ use rce_diagnosis::operations::origin::{IncidentEnd, Origin};
 use rce_diagnosis::operations::rejoin::links::ReplicaLink;
 use rce_polling::system_clock::wall_time;
 
-/// The extended attribute with the end of the incident. It leaves the bytes of a file as they are, and follows it through a rename.
+/// The extended attribute that records the end of the incident in which a file was saved. An attribute is used because it does not
+/// change the content of the file, and survives a rename.
 const END_ATTRIBUTE: &str = "user.redis-cluster-exporter.incident-end";
 const END_ATTRIBUTE_BYTES: usize = 512;
 
 /// The extended attribute of a file whose keys have all been restored.
 const RESTORED_ATTRIBUTE: &str = "user.redis-cluster-exporter.restored";
 
-/// The size of the last command of a file without keys. Any key or library takes more.
+/// The size in bytes of the closing command in a file without keys. A file with any key or library has more bytes after its first
+/// command.
 const END_COMMAND_BYTES: u64 = 46;
 
-/// The word in the name of a file that has given its name to a newer one.
+/// The word that is appended to the name of a file when a newer file replaces it: `keys.resp.earlier-TIME`.
 const EARLIER: &str = "earlier";
 
 /// What is known about a file of `save`.
@@ -70,7 +72,7 @@ impl EarlierFile {
     }
 }
 
-/// Reads the link of a replica; `None` if it has none, or does not show it.
+/// Reads a replica's connection to its primary with `CLIENT LIST`. Returns `None` if the link is down, or if the command fails.
 pub(super) async fn read_link(session: &Session, id: NodeId) -> Option<ReplicaLink> {
     let node = session.view.member(id).filter(|node| node.is_link_up())?;
     let of_replica = list_clients(session, id, "master").await?;
@@ -86,13 +88,14 @@ async fn list_clients(session: &Session, id: NodeId, kind: &str) -> Option<Strin
     session.connect_to(id).await.ok()?.call_for_text(&["CLIENT", "LIST", "TYPE", kind]).await.ok()
 }
 
-/// Records on a file that its incident has ended. On a file system without extended attributes, its origin alone decides later.
+/// Records in an extended attribute that the incident of a file has ended. Errors are ignored: without the attribute, a later run
+/// judges the file by its origin alone.
 pub(super) fn record_end(path: &Path, end: &IncidentEnd) {
     let value = serde_json::to_vec(end).unwrap_or_default();
     setxattr(path, END_ATTRIBUTE, &value, XattrFlags::empty()).unwrap_or_default();
 }
 
-/// Records on the file of an incident that has ended that the person has restored it.
+/// Marks the recorded end of a file's incident as restored. Does nothing if no end is recorded.
 pub(super) fn record_restore(path: &Path) {
     if let Some(end) = read_end(path) {
         record_end(path, &IncidentEnd { is_restored: true, ..end });
@@ -114,17 +117,19 @@ fn read_end(path: &Path) -> Option<IncidentEnd> {
     serde_json::from_slice(&value[..length]).ok()
 }
 
-/// What the first command of a file states; nothing if it is damaged.
+/// Reads the first command of a file, which has the origin. Returns empty contents if the file cannot be read.
 async fn read_head(path: &Path) -> Contents {
     KeyReader::open(path).await.map(|reader| reader.contents).unwrap_or_default()
 }
 
-/// The size of a file without its origin, which can be larger than a few keys.
+/// The size of a file in bytes, without its first command. That command holds the origin, which can be larger than a few keys and would
+/// distort a comparison.
 async fn measure_keys(path: &Path) -> std::io::Result<u64> {
     Ok(fs::metadata(path)?.len().saturating_sub(read_head(path).await.head_bytes))
 }
 
-/// Fails if a new file is so much smaller than an earlier one that it must not take its name.
+/// Fails if the file `newer` is less than half as large as the earlier file at `path`. The node may then have lost keys, so the earlier
+/// file must keep its name.
 pub(super) async fn require_similar_size(newer: &Path, path: &Path) -> Result<()> {
     let fail = |error| RepairError::Failed(format!("Cannot rename {}: {error}", newer.display()));
     if measure_keys(newer).await.map_err(fail)? >= measure_keys(path).await.map_err(fail)? / 2 {
@@ -138,7 +143,7 @@ pub(super) async fn require_similar_size(newer: &Path, path: &Path) -> Result<()
     )))
 }
 
-/// Lets a new file take the name of an earlier one, and prints the new name of the earlier file.
+/// Renames the file at `path` to `PATH.earlier-TIME`, and then `newer` to `path`. Prints the new name of the earlier file.
 pub(super) fn give_name_to_newer(session: &Session, newer: &Path, path: &Path) -> Result<()> {
     let earlier = name_with_time(path, EARLIER);
     fs::rename(path, &earlier)
@@ -149,7 +154,7 @@ pub(super) fn give_name_to_newer(session: &Session, newer: &Path, path: &Path) -
     Ok(())
 }
 
-/// The file that had this name before.
+/// Finds the file that was at `path` until a newer one replaced it: the latest `PATH.earlier-TIME`.
 pub(super) fn find_predecessor(path: &Path) -> Option<PathBuf> {
     let start = format!("{}.{EARLIER}-", path.file_name()?.to_string_lossy());
     list_neighbours(path, &start).pop()

@@ -45,7 +45,8 @@ pub(super) async fn run_release(session: &mut Session, arguments: &Release) -> R
     Ok(())
 }
 
-/// Ends the hold of a server, unless a replica would lose keys that nobody has given up. Returns whether it had a hold.
+/// Asks the person, and ends the hold of a server. Unless `discards_keys` is set, it refuses if a full sync would delete keys of a
+/// replica. Returns whether it has ended a hold.
 pub(super) async fn ask_and_release(
     session: &mut Session,
     target: &Target,
@@ -76,7 +77,8 @@ pub(super) async fn ask_and_release(
     }
 }
 
-/// Holds back the full syncs of a server, and proves it. It does not ask. If the run fails later, the hold stays and is named.
+/// Holds back the full syncs of a server without asking, and reads the settings back to verify them. If the run fails later, the hold
+/// stays in place, and the final message mentions it.
 pub(super) async fn hold(session: &mut Session, target: &Target) -> Result<()> {
     let mut server = session.connect(target).await?;
     let now = read_settings(&mut server).await?;
@@ -89,7 +91,8 @@ pub(super) async fn hold(session: &mut Session, target: &Target) -> Result<()> {
     result
 }
 
-/// Ends the hold of a server, if it has one, and proves it. It neither asks nor looks for replicas that wait with keys.
+/// Ends the hold of a server, if it has one, and reads the settings back to verify them. It does not ask the person, and does not check
+/// whether a replica would lose keys.
 pub(super) async fn release(session: &mut Session, target: &Target) -> Result<()> {
     let mut server = session.connect(target).await?;
     let now = read_settings(&mut server).await?;

@@ -98,7 +98,7 @@ async fn run_command(command: &Repair, sources: &Sources, password: Option<Secre
     }
 }
 
-/// Runs `rejoin --each`, whose calls begin when all nodes have returned. Returns the exit code.
+/// Runs `rejoin --each`: waits for all nodes to return, and then runs the call for each. Returns the exit code.
 async fn rejoin_each(command: &Repair, calls: &[Repair], sources: &Sources, access: Access) -> u8 {
     let mut waiting = Session::new(command, sources, access);
     let group = match run_until_signal(arrival::wait_for_all(&mut waiting, command, calls)).await {
@@ -178,7 +178,8 @@ fn report_error(session: &Session, error: &RepairError) {
     }
 }
 
-/// Runs the operation until it ends or a signal arrives. Later signals are ignored, so that they cannot end the undoing.
+/// Runs the operation until it ends or a signal arrives. Later signals are ignored, so that they cannot interrupt the undoing of
+/// temporary changes.
 async fn run_until_signal<T>(operation: impl Future<Output = Result<T>>) -> Result<T> {
     let listen =
         |kind| signal(kind).map_err(|error| RepairError::Failed(format!("cannot handle signals: {error}")));
@@ -194,7 +195,8 @@ async fn run_until_signal<T>(operation: impl Future<Output = Result<T>>) -> Resu
     }
 }
 
-/// Whether the process was started by `nohup`. A handler would undo that. Only Linux shows it without unsafe code.
+/// Whether SIGHUP is ignored, as under `nohup`. No handler may be installed then, because it would make a hangup end the run. It reads
+/// `/proc`, because other systems show this only to unsafe code.
 fn ignores_hangups() -> bool {
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
     let mask =
@@ -202,7 +204,7 @@ fn ignores_hangups() -> bool {
     mask.is_some_and(|mask| mask & 1 << (SignalKind::hangup().as_raw_value() - 1) != 0)
 }
 
-/// Runs the operation; again with another login, if there is one before the first change.
+/// Runs the operation. If the login is refused before anything has changed, it starts again with another login, if there is one.
 async fn run_with_logins(session: &mut Session, command: &Repair) -> Result<()> {
     loop {
         match run_operation(session, command).await {

@@ -135,7 +135,8 @@ fn announce(session: &Session, orphans: &Orphans, backup: Option<String>) -> Ann
 
 /// Copies keys to their owners, and returns the names of the keys that are safe to delete.
 ///
-/// If an owner has a key already, the orphaned value is saved to a file. Once that fails, `obstacle` has the error, and such keys stay.
+/// If an owner has a key already, the orphaned value is saved to a file. If that file cannot be written, the error is stored in
+/// `obstacle`, and from then on such keys are not deleted.
 async fn copy_batch<'a>(
     session: &mut Session,
     restorer: &mut Restorer,

@@ -30,7 +30,7 @@ use rce_diagnosis::operations::rejoin::{
     list_possible_holders, needs_replicas_to_write,
 };
 
-/// How long a replica takes to call its primary. It tries once a second.
+/// How long to wait for a replica to request a sync from its primary. A replica tries to connect once a second.
 const REQUEST_WAIT: Duration = Duration::from_secs(3);
 
 /// Saves the nodes that wait for a full sync with keys, restores the missing keys, and releases the holds of the shard.
@@ -57,7 +57,8 @@ pub(super) async fn run(session: &mut Session, arguments: &Rejoin) -> Result<()>
     Err(RepairError::Failed(text))
 }
 
-/// Lets the node of the call and all saved nodes sync. Returns the text about keys that the node has deleted before they were saved.
+/// Saves and restores the endangered keys, ends the holds, and waits until the node of the call and all saved nodes have synced.
+/// Returns a description of the keys that the node deleted before they could be saved, if there are any.
 async fn bring_back(session: &mut Session, files: &mut Files<'_>) -> Result<Option<String>> {
     let arguments = files.arguments;
 
@@ -102,7 +103,7 @@ async fn bring_back(session: &mut Session, files: &mut Files<'_>) -> Result<Opti
             return Err(error);
         }
 
-        // The other nodes are still to be saved, and the holds to be ended.
+        // The node has synced before it could be saved. The second attempt saves the other nodes, and ends the holds.
         rescue(session, files, &held).await?;
     }
 
@@ -124,7 +125,8 @@ async fn bring_back(session: &mut Session, files: &mut Files<'_>) -> Result<Opti
     Ok(missed_keys.or(deleted_keys))
 }
 
-/// What has protected the keys of a node that has returned. With `--each`, an earlier call may have ended its hold already.
+/// Finds out whether a hold has protected the keys of a node that has returned. With `--each`, the state at the node's arrival is
+/// preferred, because an earlier call may have ended the hold since.
 fn find_protection(session: &Session, id: NodeId) -> Protection {
     let at_arrival = session.rejoin_group.as_ref().and_then(|group| group.find_node(id));
     match at_arrival.map(|node| node.protection) {
@@ -137,8 +139,8 @@ fn find_protection(session: &Session, id: NodeId) -> Protection {
     }
 }
 
-/// The primary without a hold that the node of the call is about to copy, with its settings. After a reshard or another failover,
-/// that is not the primary which the steps have held.
+/// Finds a primary that still needs a hold because the node of the call is about to sync from it, and reads its settings. After a
+/// reshard or another failover, the node can follow another primary than the one that got the hold.
 async fn find_late_hold(
     session: &Session,
     node: Option<NodeId>,
@@ -155,8 +157,8 @@ async fn find_late_hold(
     Ok(Some((target.clone(), settings)))
 }
 
-/// Waits for the end of a full sync that had begun before the node's hold was set. Returns whether the save has failed because of
-/// such a sync.
+/// Checks whether the save of the named node has failed because its full sync began before the hold was set. If so, it waits for the
+/// end of that sync, and returns true if the node has rejoined.
 async fn await_sync_after_lost_race(session: &mut Session, files: &Files<'_>, error: &RepairError) -> bool {
     let Some(id) = files.named.filter(|id| !files.saved.contains(id)) else { return false };
     if !matches!(error, RepairError::Failed(_) | RepairError::ErrorReply { .. }) {
@@ -232,7 +234,8 @@ async fn find_holders(session: &mut Session, arguments: &Rejoin) -> Result<Vec<(
     Ok(held)
 }
 
-/// Waits until a primary that has returned knows its successor. Until then it does not show that it needs a full sync.
+/// Waits until an old primary that has returned becomes a replica of its successor. Only then can a poll show that it needs a full
+/// sync.
 async fn wait_until_settled(session: &mut Session, id: NodeId) -> Result<()> {
     let is_settled = |view: &ClusterView| {
         view.member(id).is_some_and(|node| node.is_up() && !is_outdated_primary(view, node))
@@ -255,7 +258,8 @@ async fn wait_until_settled(session: &mut Session, id: NodeId) -> Result<()> {
     )))
 }
 
-/// Waits for the nodes that were started together with this one, and need the same hold when they have loaded their keys.
+/// Waits for the other nodes that are still loading their data and may depend on the same hold as this node, so that the hold does not
+/// end before they are saved.
 async fn wait_for_loading_nodes(session: &mut Session, id: NodeId) -> Result<()> {
     let view = std::sync::Arc::clone(&session.view);
     let holders = view.member(id).map(|node| list_possible_holders(&view, node)).unwrap_or_default();
@@ -320,7 +324,7 @@ async fn rescue(session: &mut Session, files: &mut Files<'_>, held: &[(Target, S
     match restored {
         Ok(()) => session.set_way_forward([again]),
         Err(error) if error.needs_other_login() => return Err(error),
-        // The file has the keys now, and the shard needs its replicas.
+        // The restore has failed, but the holds end anyway: the keys are safe in the file, and the shard needs its replicas.
         Err(error) => {
             if let Err(release_error) = release_all(session, &holders, saved).await {
                 session.print(release_error.to_string());
@@ -332,7 +336,7 @@ async fn rescue(session: &mut Session, files: &mut Files<'_>, held: &[(Target, S
     release_all(session, &holders, saved).await
 }
 
-/// What the rescue will do. It also tests that the login may release the holds.
+/// Builds the announcement of what `rescue` will do. It also checks that the login may release the holds.
 async fn announce(
     session: &Session,
     arguments: &Rejoin,
@@ -418,7 +422,8 @@ async fn release_all(session: &mut Session, holders: &[Target], saved: &[NodeId]
     if kept.is_empty() { Ok(()) } else { Err(RepairError::Failed(kept.join(" "))) }
 }
 
-/// Waits until a node is a linked replica or serves its slots; longer while a full sync advances.
+/// Waits until a node is a replica with a working link, or a primary that serves its slots. The wait is extended as long as a full sync
+/// makes progress.
 async fn prove_membership(session: &mut Session, id: NodeId) -> Result<()> {
     let measure_sync = |view: &ClusterView| {
         let node = view.member(id);

@@ -11,7 +11,7 @@ use rce_cluster::model::formats::{format_seconds, join_first};
 use rce_cluster::model::info::{Info, sub_value};
 use rce_diagnosis::operations::decision::OVERRIDE;
 
-/// The pause between two looks at the offsets doubles up to this length.
+/// The pause between two reads of the replication offsets starts at 1 ms, and doubles up to this length.
 const LONGEST_PAUSE: Duration = Duration::from_millis(100);
 
 /// The replicas that were linked to a primary when an operation began.
@@ -23,7 +23,8 @@ pub(super) struct Replicas {
 }
 
 impl Replicas {
-    /// Lists the replicas that are online. A replica that the cluster flags as FAIL, or that never acknowledges, cannot take over anyway.
+    /// Lists the online replicas of a primary. Replicas that are flagged as FAIL or have never acknowledged a write are left out,
+    /// because they cannot take over anyway.
     pub(super) async fn find(session: &Session, primary: &mut Connection) -> Result<Self> {
         let view = &session.view;
         let info = read_replication(primary).await?;
@@ -38,7 +39,8 @@ impl Replicas {
         self.linked.is_empty()
     }
 
-    /// Fails unless the replicas get all writes so far within the usual limit. A person who accepts the risk is warned once instead.
+    /// Waits until the replicas have all writes so far, and fails if that takes too long. With `--accept-risk`, it warns once instead,
+    /// and stops waiting for these replicas.
     pub(super) async fn require_copies(&mut self, session: &Session) -> Result<()> {
         let Some(text) = self.wait(session, NODE_WAIT).await? else { return Ok(()) };
         if !session.terminal.accepts_risk {
@@ -62,8 +64,9 @@ impl Replicas {
         };
 
         let written = read_replication(reader).await?.unsigned("master_repl_offset").unwrap_or(0);
-        // `WAIT` counts only the writes of its own connection. But if it cannot succeed, the primary asks all replicas for their
-        // offsets at once, which they send only once a second otherwise.
+        // The reply to `WAIT` is useless here, because it covers only the writes of its own connection. It is sent for its side effect:
+        // a `WAIT` that cannot succeed makes the primary request the offsets of all replicas at once. Otherwise they report only once a
+        // second.
         asker.send(&Pipeline::from_command(&["WAIT", "1000000", "1"])).await?;
 
         let end = Instant::now() + limit;
@@ -81,7 +84,7 @@ impl Replicas {
             pause = LONGEST_PAUSE.min(2 * pause);
         };
 
-        // An idle server notices the timeout of `WAIT` only at its next command.
+        // An idle server notices the timeout of `WAIT` only at its next command, so `PING` makes it reply at once.
         reader.call(&["PING"]).await?;
         asker.read().await?;
 

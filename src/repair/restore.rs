@@ -38,7 +38,7 @@ const NO_FILE: &str = "there is no such file. To restore from a copied data dire
 
 enum Source<'a> {
     File(&'a mut KeyReader),
-    /// A stream from another cluster, and the slots that were found empty.
+    /// A stream from another cluster, and the slots that were already checked to have no keys in this cluster.
     ForeignStream(&'a mut KeyReader, SlotSet),
     Server(&'a mut KeyScanner),
 }
@@ -51,7 +51,8 @@ impl Source<'_> {
         }
     }
 
-    /// Refuses a merge in the slots that have appeared in the last batch. A stream of version 0.7.0 does not state its slots.
+    /// Refuses keys from another cluster if the last batch has brought new slots in which this cluster has keys. The check is repeated
+    /// for each batch, because a stream of version 0.7.0 does not list its slots at the start.
     async fn check_new_slots(&mut self, session: &mut Session) -> Result<()> {
         let Self::ForeignStream(reader, checked) = self else { return Ok(()) };
         let new = reader.contents.slots.difference(checked);
@@ -213,7 +214,8 @@ async fn open_standard_input() -> Result<KeyReader> {
     KeyReader::from_file(input.into(), "The input".to_owned()).await
 }
 
-/// Restores input that can be read only once. Damage shows only when the keys before it are restored.
+/// Restores input that can be read only once, such as a pipe. It cannot be verified in advance, so damage is found only after the keys
+/// before it were restored.
 async fn restore_stream(session: &mut Session, mut reader: KeyReader, arguments: &Restore) -> Result<String> {
     session.has_changed = true;
     let may_merge =
@@ -228,7 +230,7 @@ async fn restore_stream(session: &mut Session, mut reader: KeyReader, arguments:
     let Selection { restored: slots, doubtful } = select_slots(session, &reader.contents, arguments).await?;
     let mut result = None;
     if slots.is_empty() {
-        // The writer of a pipe fails unless all its output is read.
+        // Nothing is restored, but the input is read to its end, because the writer of a pipe fails otherwise.
         reader.verify(session.terminal).await?;
     } else if !reader.contents.is_empty() {
         confirm_file(session, "The input", &reader.contents).await?;
@@ -245,7 +247,7 @@ async fn restore_stream(session: &mut Session, mut reader: KeyReader, arguments:
         return Ok(describe_empty("The input"));
     }
 
-    // The keys have passed, so the missing ones cannot be counted any more.
+    // The stream is consumed, so the keys that the cluster lacks in the doubtful slots cannot be counted.
     let missing = if reader.contents.slots.is_disjoint(&doubtful) { Some(0) } else { None };
     require_no_doubt(session, missing, result)
 }
@@ -304,7 +306,8 @@ async fn restore_server(session: &mut Session, target: &Target, arguments: &Rest
     require_no_doubt(session, doubtful_keys, Some(format!("{tally}{}", tally.describe_rest(keys))))
 }
 
-/// A temporary server often lacks the TLS of its cluster. It gets the password in plain text only if its URL asks for that.
+/// Connects to the temporary server that has the keys. It often lacks the TLS of the cluster, so a plain connection without a login is
+/// tried first. If the cluster uses TLS, the password is sent in plain text only with `is_plain`, which a `redis://` URL sets.
 async fn connect_to_source(session: &Session, target: &Target, is_plain: bool) -> Result<Connection> {
     if is_plain || session.access.cluster().tls.is_none() {
         return Connection::open(&session.access.create_connector(target, false), target, Consent::default())
@@ -322,7 +325,8 @@ async fn connect_to_source(session: &Session, target: &Target, is_plain: bool) -
     }
 }
 
-/// Restores the keys in `slots` of `first` and of the source. It reads the next batch while the cluster takes the previous one.
+/// Restores the batch `first` and then all batches of `source`, without the keys outside `slots`. It reads the next batch while the
+/// previous one is being restored.
 async fn transfer(
     session: &mut Session,
     mut restorer: Restorer,
@@ -339,12 +343,12 @@ async fn transfer(
         restorer.tally.skipped += (read_keys - batch.keys.len()) as u64;
 
         if batch.count_bytes() > 4 * BATCH_BYTES {
-            // Two huge keys are never in memory together.
+            // A huge batch is dropped before the next one is read, so that two huge keys are never in memory together.
             restorer.restore(session, &batch).await?;
             drop(batch);
             next = source.read_batch().await?;
         } else {
-            // A damaged source must not end a restore whose outcome is not counted yet.
+            // A read error is wrapped in `Ok`, so that it does not cancel the running restore before its keys are counted.
             let read = async { Ok(source.read_batch().await) };
             next = tokio::try_join!(restorer.restore(session, &batch), read)?.1?;
         }

@@ -75,7 +75,7 @@ pub(super) async fn run(session: &mut Session, node: &str, path: &Path) -> Resul
     }
     session.confirm(&announce(announcement, &mut server).await?).await?;
 
-    // What has gone to standard output cannot be taken back for another login.
+    // Keys that were written to standard output cannot be taken back, so the run must not start again with another login.
     session.has_changed |= path == Path::new("-");
     let _permit = session.reserve_transfer().await;
     // The server is read again, because the waits can be long, and the origin must have the offset at which the copy begins.
@@ -112,7 +112,9 @@ pub(super) async fn run(session: &mut Session, node: &str, path: &Path) -> Resul
     Ok(())
 }
 
-/// Whether an earlier file gives up its name, whatever the new one has. The steps of a new incident need that name for their restore.
+/// Whether a new save replaces an earlier file without any check of its size or origin. That is so if the earlier file is empty. It is
+/// also so if the node is in an incident, and the file is from an earlier one or was fully restored: the restore step of the present
+/// incident expects the new keys under that name.
 fn is_superseded(view: &ClusterView, earlier: &EarlierFile, target: &Target) -> bool {
     let has_incident = find_member(view, target).is_some_and(|node| {
         if node.link().is_some() { !is_replicated(view, node) } else { is_outdated_primary(view, node) }
@@ -147,7 +149,8 @@ pub(super) async fn announce(
 
     if info.text("cluster_enabled") == Some("1") {
         announcement = match announce_foreign_keys(announcement.clone(), server, &info).await {
-            // The replica counts no keys until it serves stale data.
+            // A replica with `replica-serve-stale-data no` refuses to count its keys, so the announcement can only state what may
+            // happen.
             Err(error) if error.has_code("MASTERDOWN") => announcement
                 .note(format!("If {} has keys of other shards, a script claims their slots.", server.target)),
             result => result?,
@@ -233,7 +236,7 @@ async fn copy_keys(session: &mut Session, target: &Target, file: &mut KeyWriter)
     }
 
     session.conclude("").await?;
-    // What cannot be undone now is tried again, and named, at the end of the run. The keys are complete in any case.
+    // An error is ignored here, because the keys are complete. The end of the run tries the undo again, and reports what is left.
     session.undo().await.unwrap_or_default();
     Ok(file.keys - earlier_keys)
 }
@@ -248,7 +251,8 @@ async fn copy_claimed_keys(
     let target = server.target.clone();
     let node = find_member(&session.view, &target);
 
-    // Listing the keys would interrupt a working link, and during each migration into the shard.
+    // Listing hidden keys switches the replica to another primary, which would interrupt its working link. A replica hides keys during
+    // every migration into its shard, so they are left out with a warning.
     if claims.is_hiding_replica() && node.is_some_and(|node| is_replicated(&session.view, node)) {
         session.print(format!(
             "Caution: {target} hides {} in slots that its shard does not own, and the file lacks them. Its primary has the same \
@@ -307,7 +311,8 @@ async fn write_batches(session: &mut Session, scanner: &mut KeyScanner, file: &m
     let mut progress = Progress::new(session.terminal);
     loop {
         let batch = match scanner.read_batch().await {
-            // The node has noticed that it is cut off, or has lost its link.
+            // During the save, the node has noticed that it is cut off, or has lost its link. Reads are allowed again, and the batch is
+            // repeated.
             Err(error) if error.has_code("CLUSTERDOWN") || error.has_code("MASTERDOWN") => {
                 allow_reads(session, &mut scanner.server).await?;
                 scanner.read_batch().await
@@ -344,7 +349,8 @@ async fn list_needed_settings(server: &mut Connection, info: &Info) -> Result<Ve
         match server.read_setting(name).await {
             Ok(Some(value)) if value == "no" => needed.push(name),
             Ok(_) => {}
-            // A managed service has no CONFIG. If it refuses the reads, that is the error to report.
+            // A managed service may have no CONFIG, so this error is ignored. If the server then refuses the reads, that error is
+            // reported.
             Err(RepairError::ErrorReply { .. }) => {}
             Err(error) => return Err(error),
         }
@@ -377,7 +383,7 @@ async fn open_all_slots(session: &mut Session, server: &mut Connection, info: &I
 
     let imported =
         import_foreign_slots(session, server, &table, &foreign, &find_assigned_slots(&table)).await?;
-    // A migration can bring the keys of any further slot meanwhile.
+    // All slots that the node does not own are read with `ASKING`, because a migration into any of them can begin during the save.
     let owned = table.own_row().map(|row| row.slots.clone()).unwrap_or_default();
     Ok(SlotAccess {
         readable: readable.union(&imported),

@@ -73,7 +73,8 @@ pub(super) async fn run(session: &mut Session, arguments: &Save) -> Result<()> {
         .await
 }
 
-/// Keeps keys that a replica hides on its own disk, because no command lists them. Fails if its next full sync would delete that copy.
+/// Makes a replica write an AOF on its own disk, to preserve `keys` hidden keys that no command can list. Fails if the replica has AOF
+/// enabled, because its next full sync would then replace that file.
 pub(super) async fn keep_hidden_keys(
     session: &mut Session,
     server: &mut Connection,
@@ -116,7 +117,8 @@ async fn write_file(
     file: &ServerFile,
     refuses_commands: bool,
 ) -> Result<WrittenFile> {
-    // The server may have closed the idle connection. A save that has begun earlier lacks the newest writes.
+    // This opens a new connection, because the server may have closed the idle one. It also waits for a running save to end, because
+    // that save lacks the newest writes.
     let mut server = session.connect(target).await?;
     let before = wait_until_idle(session, &mut server, "an earlier save or rewrite").await?;
     if refuses_commands {
@@ -127,7 +129,7 @@ async fn write_file(
     session.undo().await?;
 
     let after = wait_until_idle(session, &mut server, file.command).await?;
-    // A child that the server itself has ended leaves the status as it was.
+    // If the server kills its own child process, the status keeps its old value. So an RDB save must also have a newer time.
     let is_new = file.command == AOF.command
         || after.unsigned("rdb_last_save_time") > before.unsigned("rdb_last_save_time");
     if !is_new || after.text(file.status_field) != Some("ok") {
@@ -141,7 +143,8 @@ async fn write_file(
     Ok(WrittenFile { path: find_path(&mut server, file).await, keys: count_keys(&before) })
 }
 
-/// Why the old file of a server without keys probably has some; `None` if nothing shows that.
+/// Returns why the old RDB file or AOF of an empty server probably still has keys: a replica has many more keys, or the server was
+/// flushed. Returns `None` if the server has keys, or if there is no such sign.
 fn find_lost_file(session: &Session, target: &Target, state: &ServerState) -> Option<String> {
     if count_keys(&state.info) > 0 {
         return None;

@@ -1,5 +1,5 @@
-//! The operation `saved`: stands in for `ls`, `cat` and `rm` in an image that has none. It touches only files of `save`, so it gives
-//! out no password and no state.
+//! The operation `saved`: replaces `ls`, `cat` and `rm` in a container image that lacks them. It accepts only files of `save`, so it
+//! cannot be used to read a password or the exporter's state.
 
 use std::path::Path;
 

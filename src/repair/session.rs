@@ -38,27 +38,29 @@ pub(super) struct Session {
     pub(super) terminal: Terminal,
     /// The newest poll.
     pub(super) view: Arc<ClusterView>,
-    /// The first poll in which a node replied. It shows what the arguments meant.
+    /// The first poll in which a node replied. It shows which nodes and roles the arguments referred to, even after a failover.
     first_view: Arc<ClusterView>,
     /// The poll on which the announcement is based.
     announced: Arc<ClusterView>,
-    /// Once the person has agreed, an operation that is part of another one neither prints its commands nor asks.
+    /// Whether the person has agreed to changes. Once that is so, a nested operation neither prints its commands nor asks again.
     consent: Consent,
-    /// The announcement that the person has agreed to. It needs no second answer with another login.
+    /// The text of the announcement that the person has agreed to. If the run starts again with another login, the same text is not
+    /// asked about again.
     agreed: String,
-    /// Whether anything may have changed, or a stream was used. Another login is only tried before that.
+    /// Whether a server may have changed, or keys have passed through standard input or output. After that, the run cannot start again
+    /// with another login.
     pub(super) has_changed: bool,
     leftovers: Leftovers,
     watched: Watched,
     /// Whether a watched server has failed, restarted, changed its role or lost its keys.
     is_disturbed: bool,
     files: SideFiles,
-    /// The call of this run. `way_forward` has the operations that finish its work if it fails now.
+    /// The parsed command line of this run. `way_forward` has the operations that would finish its work if it failed now.
     command: Repair,
     way_forward: Vec<Operation>,
     /// The flags for the access to the cluster, which the operations in `way_forward` need, too.
     access_flags: Vec<String>,
-    /// The part of this call in a run with `--each`.
+    /// What connects this call to the other calls of a run with `--each`; `None` for a single call.
     share: Option<Share>,
     /// The nodes of all calls, if this call is a part of `rejoin --each`.
     pub(super) rejoin_group: Option<Arc<RejoinGroup>>,
@@ -106,7 +108,8 @@ impl Session {
         primary.is_some_and(Member::has_hold)
     }
 
-    /// The id of the member with this name. Another name of its host is recognised by the id that the server reports.
+    /// Finds the id of the member with this name. If no member matches, the name may be another address of a member, so the server
+    /// there is queried with `CLUSTER MYID`.
     pub(super) async fn find(&self, name: &str) -> Result<NodeId> {
         let refusal = match find_node(&self.view, name) {
             Ok(member) => return Ok(member.id),
@@ -129,8 +132,8 @@ impl Session {
         self.connect(&require_target(member)?).await
     }
 
-    /// Prints an announcement and asks, unless the person has agreed already. Returns whether it has waited for a person, so that
-    /// the caller must look again. A dry run ends here, and so does a call with a risk that the person has not accepted.
+    /// Prints an announcement and asks, unless the person has agreed already. Returns whether it has waited for an answer, in which
+    /// case the caller must poll again. Returns an error in a dry run, and for a risk that the person has not accepted.
     pub(super) async fn confirm(&mut self, announcement: &Announcement) -> Result<bool> {
         self.check_risks(&announcement.risks)?;
         if self.consent.is_given() {
@@ -160,8 +163,7 @@ impl Session {
         Err(Refusal::Risk(risks.join(" ")).into())
     }
 
-    /// Lets a person log in before the question, if the login of the configuration can only monitor. Returns whether the login
-    /// has changed.
+    /// Replaces the configured login before the announcement if that login may only monitor. Returns whether the login has changed.
     pub(super) async fn log_in_first(&mut self) -> bool {
         let changes_nothing =
             self.terminal.is_dry_run || matches!(self.command.operation, Operation::Wait(_));

@@ -1,4 +1,4 @@
-//! What the person reads and answers.
+//! Prints messages and progress on the terminal, and asks the person for confirmation and for a login.
 
 use std::io::{self, IsTerminal, Write};
 use std::path::Path;
@@ -18,13 +18,14 @@ use rce_diagnosis::operations::decision::Refusal;
 /// Time between two lines about the progress of long work.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(3);
 
-/// How long a question waits. A process in a pod gets no signal when its `kubectl` is gone.
+/// How long a question waits for an answer. Without a limit, a process in a pod would wait forever, because it gets no signal when its
+/// `kubectl` is gone.
 const ANSWER_WAIT: Duration = Duration::from_secs(300);
 
 /// The longest password, in bytes. It is long enough for the tokens of managed services.
 const MAX_PASSWORD_BYTES: usize = 16 << 10;
 
-/// Whether a question has expired. Nobody is there to answer the next one then.
+/// Whether a question has timed out. Later questions then fail at once, because nobody is there to answer.
 static HAS_EXPIRED: AtomicBool = AtomicBool::new(false);
 
 /// Only one question at a time may wait for an answer.
@@ -37,7 +38,7 @@ pub(super) struct Terminal {
     answers_yes: bool,
     /// Whether standard output has the saved keys, so that messages go to standard error.
     prints_keys: bool,
-    /// What begins each line, if several calls print at the same time.
+    /// The prefix of each line, such as `[NODE] `, if several calls print at the same time.
     label: &'static str,
 }
 
@@ -70,7 +71,7 @@ impl Terminal {
         print_error(&self.add_label(text));
     }
 
-    /// Prints a line. The operation goes on if nobody reads it.
+    /// Prints a line. Write errors are ignored, so that a closed pipe does not stop the operation.
     pub(super) fn print(self, text: &str) {
         if self.prints_keys {
             return print_error(text);
@@ -151,7 +152,8 @@ async fn read_answer(prompt: &str) -> String {
     line.ok().flatten().unwrap_or_default()
 }
 
-/// Reads the first line of standard input. It uses no buffer, because keys can follow.
+/// Reads the password from the first line of standard input. It reads byte by byte, because a buffer would swallow the keys that can
+/// follow.
 pub(super) fn read_password_line() -> Result<SecretString> {
     let mut line = Vec::new();
     let mut byte = [0];

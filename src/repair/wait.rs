@@ -27,7 +27,7 @@ pub(super) async fn run(session: &mut Session, arguments: &Wait) -> Result<()> {
 
     let first = Arc::clone(&session.view);
     let member = find_node(&first, node).ok();
-    // A replica copies whatever its primary has.
+    // The primary is watched, too: if it lost its keys meanwhile, the restarted replica would copy the loss and still look complete.
     let primary = member
         .and_then(|member| first.primary_of(member))
         .filter(|primary| primary.is_up() && primary.is_primary());

@@ -14,7 +14,8 @@ impl Access {
         self.operator_login.is_none() && self.cluster.credentials != Credentials::default()
     }
 
-    /// Goes on without a login after this error, or asks for another one. Returns whether the login has changed.
+    /// Finds another login after `error`: it drops the configured login if the server needs none, and otherwise asks the person.
+    /// Returns whether the login has changed.
     pub(crate) async fn replace_login(&mut self, error: &RepairError, terminal: Terminal) -> bool {
         if let RepairError::Denied { node, .. } | RepairError::MonitoringLogin { node } = error
             && self.drop_configured_login(node).await
@@ -33,7 +34,8 @@ impl Access {
         true
     }
 
-    /// Stops using the login of the configuration if this server needs none, as `redis-cli` would. Returns whether it has.
+    /// Stops using the configured login if the server at `target` works without one, as `redis-cli` would. Returns whether the login
+    /// was dropped.
     async fn drop_configured_login(&mut self, target: &Target) -> bool {
         if !self.uses_configured_login() {
             return false;
@@ -54,7 +56,8 @@ impl Access {
             Some(Credentials { username, password: Some(password), password_command: None });
     }
 
-    /// The flags with which a call without a terminal gets the same login; `None` if it gets that anyway.
+    /// The flags that make another call read the same login from standard input. Returns `None` if the password came from a file, the
+    /// environment or the configuration, because the other call finds it there, too.
     pub(crate) fn write_login_by_input(&self) -> Option<String> {
         self.has_password_from_input
             .then(|| format!("--user {} {PASSWORD_FILE} -", quote_for_shell(&self.username)))

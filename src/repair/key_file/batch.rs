@@ -1,4 +1,4 @@
-//! Keys in transit, and the lines that frame them in a file.
+//! Batches of keys, their `RESTORE` commands, and the texts of the first and the last command of a key file.
 
 use std::borrow::Cow;
 use std::io::Write;
@@ -12,7 +12,7 @@ pub(super) const FILE_HEAD: &str = "redis-cluster-exporter keys ";
 /// The version of the format. A reader refuses any other.
 pub(super) const FILE_VERSION: &str = "1";
 
-/// A value of at least this size in bytes is sent from where it is, and not copied into a buffer.
+/// A value of at least this many bytes is written directly from its key, and not copied into the buffer of the commands.
 const LARGE_VALUE: usize = 64 << 10;
 
 pub(crate) struct SavedKey {
@@ -51,7 +51,8 @@ pub(super) fn format_file_end(keys: u64, checksum: u32) -> String {
     format!("end keys={keys} crc32={checksum:08x}")
 }
 
-/// Packs a command RESTORE for each key, after ASKING if its flag is set. The parts must be written in their order.
+/// Packs a `RESTORE` command for each key. `ASKING` precedes it if the flag next to the key is set. The returned parts must be written
+/// in their order.
 pub(crate) fn pack_restores<'a>(keys: impl Iterator<Item = (&'a SavedKey, bool)>) -> Vec<Cow<'a, [u8]>> {
     let mut parts = Vec::new();
     let mut bytes = Vec::new();
@@ -78,13 +79,14 @@ pub(crate) fn pack_restores<'a>(keys: impl Iterator<Item = (&'a SavedKey, bool)>
     parts
 }
 
-/// The beginning of the name of a key, in quotes and without special bytes.
+/// Formats the name of a key for a message: its first 80 bytes, escaped and in quotes.
 pub(crate) fn quote_key(name: &[u8]) -> String {
     let (shown, rest) = name.split_at(name.len().min(80));
     format!("\"{}{}\"", shown.escape_ascii(), if rest.is_empty() { "" } else { "…" })
 }
 
-/// The sentence, after a space, about announced keys that a scan has not found; empty if there are none.
+/// Returns a sentence, with a leading space, about the keys that were counted before a scan and were gone when it ran. It is empty if
+/// the scan has found at least `announced` keys.
 pub(crate) fn describe_vanished(announced: u64, found: u64) -> String {
     match announced.saturating_sub(found) {
         0 => String::new(),

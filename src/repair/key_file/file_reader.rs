@@ -92,7 +92,7 @@ impl KeyReader {
         self.fill_batch().await.map(Some).map_err(|error| self.reject(&error))
     }
 
-    /// Reads all the rest.
+    /// Reads the rest of the file and discards the keys. Fails if the file is damaged or cut off.
     pub(crate) async fn verify(&mut self, terminal: Terminal) -> Result<()> {
         let mut progress = Progress::new(terminal);
         while self.read_batch().await?.is_some() {

@@ -18,13 +18,14 @@ use rce_daemon::run::output::print_error;
 use rce_diagnosis::operations::origin::Origin;
 use rce_polling::system_clock::wall_time;
 
-/// The most bytes that are written without a look at the free space.
+/// The most bytes that are written between two checks of the free disk space.
 const CHUNK_BYTES: usize = 512 << 10;
 
-/// Writes keys into a new file. If it is dropped before [`Self::finish`], the file does not keep its name.
+/// Writes keys into a new file. If the writer is dropped before [`Self::finish`], the file is renamed to `NAME.incomplete-TIME`, or
+/// removed if it has no keys.
 pub(crate) struct KeyWriter {
     output: File,
-    /// The file, until it is finished; `None` for standard output.
+    /// The path of the file while it is unfinished; `None` afterwards, and for standard output.
     unfinished: Option<PathBuf>,
     /// The name of the file in messages.
     pub(crate) name: String,
@@ -33,11 +34,11 @@ pub(crate) struct KeyWriter {
     database: u32,
     checksum: Crc,
     pub(crate) keys: u64,
-    /// Whether the file may end within a command.
+    /// Whether a write of keys is in progress or was interrupted, so that the file may end in the middle of a command.
     is_within_keys: bool,
     /// What to do if the file cannot be written.
     way_out: String,
-    /// The space that state files in the same directory need.
+    /// The bytes that must stay free for the exporter's state files in the same directory.
     state_bytes: u64,
 }
 
@@ -101,7 +102,7 @@ impl KeyWriter {
         self.write_keys(batch.database, &batch.keys).await
     }
 
-    /// Writes keys, and waits until they would outlast this process.
+    /// Writes keys and flushes them to the operating system, so that they survive if this process is killed.
     pub(crate) async fn write_and_flush<'a>(
         &mut self,
         database: u32,
@@ -190,7 +191,7 @@ impl KeyWriter {
     }
 }
 
-/// Standard output, for keys.
+/// Opens standard output for writing keys. Fails if it is a terminal, which would alter the bytes.
 pub(crate) fn open_standard_output() -> Result<std::fs::File> {
     if io::stdout().is_terminal() {
         let text = "A terminal would damage the keys. Redirect the output into a file, and use kubectl exec without -t.";
@@ -202,7 +203,7 @@ pub(crate) fn open_standard_output() -> Result<std::fs::File> {
     Ok(output.into())
 }
 
-/// A name next to `path` that no other run uses.
+/// Returns `PATH.WORD-TIME`, with the Unix time in milliseconds. The number is increased until no file has that name.
 pub(crate) fn name_with_time(path: &Path, word: &str) -> PathBuf {
     let mut time = wall_time().0 / 1000;
     loop {

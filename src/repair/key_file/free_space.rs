@@ -10,8 +10,8 @@ use rce_daemon::storage::STATE_ENDING;
 /// Bytes that always stay free, unless that is more than a quarter of the volume.
 const MARGIN: u64 = 16 << 20;
 
-/// The bytes that the state files next to a file need for their next save. Each is written anew before the old one is removed, and
-/// grows in an outage.
+/// The free bytes that the exporter's state files in the directory of `path` need for their next save. It is twice their size, because
+/// a new state is written before the old one is removed, and grows in an outage.
 pub(super) fn measure_state(path: &Path) -> u64 {
     let entries = std::fs::read_dir(path.with_file_name(".")).into_iter().flatten().flatten();
     let states = entries.filter(|entry| entry.file_name().to_string_lossy().ends_with(STATE_ENDING));

@@ -26,9 +26,9 @@ pub(crate) enum ReadError {
 pub(crate) struct RespReader {
     input: BufReader<File>,
     decoder: ReplyDecoder,
-    /// The number of bytes that were taken.
+    /// The number of bytes that were consumed so far.
     pub(crate) offset: u64,
-    /// The checksum of the bytes that were taken.
+    /// The CRC-32 of the commands that were consumed so far.
     pub(super) checksum: Crc,
 }
 

@@ -1,8 +1,9 @@
-//! Reads the keys that a node gives to no client: those in slots without an owner, and on a replica those in the slots of other shards.
+//! Reads the keys that a node serves to no client: those in slots without an owner, and on a replica those in the slots of other
+//! shards.
 //!
-//! A script gives the node these slots in its own table, reads the keys, and removes the slots again. The server runs nothing else
-//! meanwhile, so no peer and no client sees the claim. A snapshot is no way out: a replica without a link refuses to send one, and its
-//! full sync overwrites the RDB file on its disk.
+//! A Lua script claims these slots in the node's own table, reads the keys, and removes the slots again. The server runs nothing else
+//! meanwhile, so no peer and no client sees the claim. An RDB snapshot is no alternative: a replica without a link refuses to send one,
+//! and its next full sync overwrites the RDB file on its disk.
 
 use itertools::Itertools;
 
@@ -19,8 +20,8 @@ use rce_diagnosis::operations::key_access::{
 };
 use rce_diagnosis::operations::server_state::count_keys;
 
-/// Runs commands, and returns their replies. The first argument is the number of leading commands whose failure ends the script.
-/// Each command follows the number of its words.
+/// The Lua script that runs a list of commands, and returns their replies. `ARGV[1]` is the number of leading commands whose failure
+/// aborts the script. The commands follow, each preceded by its number of words.
 const SCRIPT: &str = "\
 local replies, at = {}, 2
 while at <= #ARGV do
@@ -39,7 +40,7 @@ const LISTED_SLOTS: usize = 32;
 /// The most keys for which one script runs commands.
 const KEYS_AT_ONCE: usize = 4096;
 
-/// How often a script is sent. Gossip can change the node table between its reading and the script.
+/// The most attempts to run a script. An attempt can fail if gossip changes the node table after it was read.
 const ATTEMPTS: usize = 3;
 
 type Words = Vec<Vec<u8>>;
@@ -47,7 +48,8 @@ type Words = Vec<Vec<u8>>;
 /// The slots that a node must claim to give out all its keys.
 pub(crate) struct Claims {
     pub(crate) slots: SlotSet,
-    /// The keys whose slots are not known yet, because the server hides them. `slots` then has all slots in question.
+    /// The number of keys whose slots are not known yet, because the server hides them. Until they are located, `slots` has every slot
+    /// that could contain them.
     pub(crate) hidden_keys: u64,
     /// The primary of a replica that hides keys. Such a replica lists the keys of a slot only while it follows the owner of that slot.
     own_primary: Option<NodeId>,
@@ -90,7 +92,8 @@ impl Claims {
         self.own_primary.is_some()
     }
 
-    /// Reduces the slots to those with keys. The keys that are still hidden afterwards cannot be read by a claim.
+    /// Counts the keys slot by slot, and reduces `slots` to the slots that have keys. Afterwards `hidden_keys` is the number of keys
+    /// that were not found, and that no claim can read.
     pub(crate) async fn locate_hidden_keys(&mut self, server: &mut Connection) -> Result<()> {
         if self.hidden_keys == 0 {
             return Ok(());
@@ -172,11 +175,12 @@ impl Claims {
         Ok(replies)
     }
 
-    /// Divides slots into the groups whose keys one script can list. A hiding replica lists no slot without an owner.
+    /// Divides slots into groups whose keys one script can list. A replica that hides keys needs one group for each owner, because it
+    /// must follow that owner meanwhile. Its slots without an owner are left out. Any other node needs only one group.
     fn group_by_owner(&self, table: &ClusterNodes, slots: &SlotSet) -> Vec<SlotSet> {
         let Some(primary) = self.own_primary else { return Vec::from_iter(slots.non_empty()) };
 
-        // The replica could not follow its own primary again if that node has become a replica.
+        // If the replica's primary has become a replica itself, the script could not switch back to it. So no slot is listed.
         if table.table.row(primary).is_none_or(|row| row.primary.is_some()) {
             return Vec::new();
         }
@@ -200,14 +204,14 @@ impl Claims {
         let is_unchanged = table.own_row().is_some_and(|row| row.primary == Some(primary));
         let (Some(owner), true) = (owner, is_unchanged) else { return Err(fail_for_change(server)) };
 
-        // The first command tests that the replica can follow its own primary again, as the last command needs. Without that
-        // test, the replica could stay with the owner, and copy it.
+        // The script switches the replica to the owner of the slots, and back at the end. It runs the way back first as a test, because
+        // a replica that cannot switch back would do a full sync from that owner.
         let way_back = split_words(&format!("CLUSTER REPLICATE {primary}"));
         let opening = [way_back.clone(), split_words(&format!("CLUSTER REPLICATE {}", owner.id))];
         self.run_script(server, &opening, &commands, &[way_back]).await
     }
 
-    /// Runs commands while the node has these slots.
+    /// Runs commands in a script that adds `slots` to the node before them, and removes the slots afterwards.
     async fn run_with_slots(
         &self,
         server: &mut Connection,
@@ -224,7 +228,8 @@ impl Claims {
                 return Err(fail_for_change(server));
             }
 
-            // A replica cannot give a slot back to its owner. It learns the owner again from the next ping of that node.
+            // `ADDSLOTS` refuses a slot that has an owner, so a replica first deletes such slots from its table. It cannot restore
+            // their owner afterwards, but learns it again from the next ping of that node.
             let mut opening = Vec::new();
             if is_replica && !owned_by_others.is_empty() {
                 opening.push(write_slot_command("DELSLOTS", &owned_by_others));
@@ -281,7 +286,7 @@ async fn count_hidden_keys(server: &mut Connection) -> Result<u64> {
     Ok(count_keys(&Info::parse(info.text().unwrap_or_default())).saturating_sub(visible))
 }
 
-/// The error for a node that does not stay as it was at the beginning of its save.
+/// The error for a node whose role, slots or data have changed during its save.
 pub(crate) fn fail_for_change(server: &Connection) -> RepairError {
     RepairError::Failed(format!(
         "{} has changed its role, its slots or its data during the save, so keys can be missing.",

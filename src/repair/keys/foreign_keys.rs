@@ -16,7 +16,8 @@ use rce_diagnosis::operations::key_access::{
     find_owners, find_readable_slots, hides_foreign_keys, list_databases,
 };
 
-/// Slots that are counted in one pipeline, and those that are searched in one transaction. A full node must not evict keys for it.
+/// How many slots are counted in one pipeline, and (`SEARCHED_AT_ONCE`) searched in one transaction. Both are small, because large
+/// client buffers would make a node at `maxmemory` evict keys.
 const SLOTS_AT_ONCE: usize = 512;
 const SEARCHED_AT_ONCE: usize = 128;
 
@@ -47,7 +48,8 @@ pub(crate) async fn count_foreign_keys(
         ForeignKeys { keys: counts.iter().map(|(_, keys)| keys).sum(), slots: SlotSet::with_keys(&counts) };
 
     if found.keys == 0 && hides_foreign_keys(info) {
-        // Writes distort a count. So keys count as hidden only if three counts in a row miss some.
+        // Hidden keys show as a total that is higher than the sum of all slots. Concurrent writes can cause such a difference, too, so
+        // the smallest difference of three counts is used.
         found.keys = u64::MAX;
         for _ in 0..3 {
             let (counts, total) = count_slots(server, &SlotSet::all()).await?;
@@ -60,7 +62,7 @@ pub(crate) async fn count_foreign_keys(
     Ok(found)
 }
 
-/// The keys in these slots, in all databases.
+/// Counts the keys in these slots, in all databases.
 pub(crate) async fn count_keys_in(server: &mut Connection, info: &Info, slots: &SlotSet) -> Result<u64> {
     if slots.is_empty() {
         return Ok(0);
@@ -74,7 +76,7 @@ pub(crate) async fn count_keys_in(server: &mut Connection, info: &Info, slots: &
     Ok(total)
 }
 
-/// The keys in each of these slots of the selected database, and its smallest size meanwhile.
+/// Counts the keys in each of these slots of the selected database. Also returns the smallest `DBSIZE` that was seen during the count.
 pub(crate) async fn count_slots(server: &mut Connection, slots: &SlotSet) -> Result<(Vec<(u16, u64)>, u64)> {
     let mut counts = Vec::new();
     let mut total = server.call_for_count(&["DBSIZE"]).await?;
@@ -89,8 +91,8 @@ pub(crate) async fn count_slots(server: &mut Connection, slots: &SlotSet) -> Res
     Ok((counts, total))
 }
 
-/// Lets a primary import the slots of its foreign keys until the session removes these marks, and returns the slots. Only the slots
-/// in `among` count.
+/// Marks the slots of a primary's foreign keys as `IMPORTING`, so that the keys can be read after `ASKING`. Only slots in `among` are
+/// considered. Returns these slots. The session removes the marks when it undoes its changes.
 pub(crate) async fn import_foreign_slots(
     session: &mut Session,
     server: &mut Connection,
@@ -104,7 +106,7 @@ pub(crate) async fn import_foreign_slots(
         None => find_hidden_slots(session, server, table, foreign.keys, among).await?,
     };
 
-    // A mark that another program has set since is not ours to remove.
+    // Slots that another program has marked since `table` was read are skipped, so that the session does not remove those marks.
     let unmarked = slots.difference(&find_readable_slots(&server.read_table().await?));
     let owners = find_owners(table, &unmarked).map_err(|unowned| refuse_unowned(server, &unowned))?;
     if !unmarked.is_empty() {
@@ -130,8 +132,8 @@ pub(crate) fn refuse_unowned(server: &Connection, slots: &SlotSet) -> RepairErro
     ))
 }
 
-/// A server shows hidden keys while it imports their slot. So each foreign slot is imported within a transaction, where no other
-/// client sees that mark.
+/// Finds the slots in `among` in which a primary hides keys. A server counts such keys only while it imports their slot. So each slot
+/// is marked as `IMPORTING`, counted and unmarked within a transaction, where no other client sees the mark.
 async fn find_hidden_slots(
     session: &mut Session,
     server: &mut Connection,
@@ -165,7 +167,8 @@ async fn find_hidden_slots(
     Ok(found)
 }
 
-/// Whether the source of a migration sends keys. A mark on the target alone is left from a run that was killed.
+/// Whether a migration is really running: it is atomic, or its source has marked a slot, too. A mark on the target alone is left over
+/// from a run that was killed.
 fn is_moving(session: &Session, open: &OpenMigration) -> bool {
     let source = open.source.and_then(|id| session.view.member(id)?.cluster_nodes());
     open.mechanism == MigrationMechanism::Atomic
@@ -187,7 +190,7 @@ async fn search_slots(server: &mut Connection, slots: &[u16], peer: NodeId) -> R
     let (table, replies) = replies.ok_or_else(|| server.reject_reply("EXEC"))?;
     let table = parse_single_table(table).ok_or_else(|| server.reject_reply("CLUSTER NODES"))?;
 
-    // A migration has begun in the last moment, and gets its marks back.
+    // If a migration began just before the transaction, `STABLE` has removed its marks. They are set again.
     for mark in table.open_slots.iter().filter(|mark| slots.contains(&mark.slot)) {
         let direction = if mark.direction == SlotDirection::Importing { "IMPORTING" } else { "MIGRATING" };
         server

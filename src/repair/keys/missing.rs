@@ -22,13 +22,13 @@ use rce_polling::system_clock::wall_time;
 /// The most keys that are looked up at once. Larger buffers could make a full node evict keys.
 const LOOKUPS: usize = 256;
 
-/// The sentence about a count, without its full stop. `keys` are all keys of the copy.
+/// Formats "The cluster lacks 3 of the 10 keys", without a full stop. `keys` is the number of all keys in the copy.
 pub(crate) fn describe_missing(missing: Option<u64>, keys: u64) -> String {
     let missing = missing.map_or_else(|| "an unknown number".to_owned(), format_with_commas);
     format!("The cluster lacks {missing} of the {}", format_keys(keys))
 }
 
-/// Counts the missing keys of a file of `save` that are in these slots, and have not expired.
+/// Counts the keys of a file of `save` that the cluster lacks. Only keys in `slots` that have not expired are counted.
 pub(crate) async fn count_missing_in_file(session: &Session, path: &Path, slots: &SlotSet) -> Option<u64> {
     let _permit = session.reserve_transfer().await;
     let mut reader = KeyReader::open(path).await.ok()?;
@@ -48,7 +48,7 @@ pub(crate) async fn count_missing_in_file(session: &Session, path: &Path, slots:
     Some(counter.count)
 }
 
-/// Counts the missing keys of a standalone server that are in these slots. `info` is its reply.
+/// Counts the keys in `slots` that the standalone server `source` has and the cluster lacks. `info` is the `INFO` of that server.
 pub(crate) async fn count_missing_on_server(
     session: &Session,
     mut source: Connection,
@@ -97,7 +97,7 @@ impl<'a> MissingKeys<'a> {
         }
     }
 
-    /// Adds those of these keys that their owners lack.
+    /// Sends `EXISTS` for each key to the owner of its slot, and adds the missing keys to the count.
     async fn look_up(&mut self, database: u32, names: &[&[u8]]) -> Option<()> {
         let mut by_owner: BTreeMap<&Target, Vec<_>> = BTreeMap::new();
         for name in names {

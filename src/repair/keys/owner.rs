@@ -16,15 +16,15 @@ use rce_diagnosis::operations::key_access::BATCH_BYTES;
 use rce_diagnosis::operations::room::{MAX_GROWTH, MIN_GROWTH, Overflow, count_fitting};
 use rce_polling::system_clock::wall_time;
 
-/// Error codes of a server that may take the key later, or that no longer has its slot.
+/// The codes of temporary errors: the server may accept the key later, or the key's slot has moved to another node.
 const PASSING_ERRORS: [&str; 9] =
     ["ASK", "MOVED", "TRYAGAIN", "CLUSTERDOWN", "LOADING", "READONLY", "NOREPLICAS", "BUSY", "UNBLOCKED"];
 
-/// The size in bytes from which a key shows how its memory relates to its size. For a smaller key, the writes of clients would distort the
+/// The smallest size in bytes of a key that is used to measure `growth`. For a smaller key, the writes of clients would distort the
 /// measurement.
 const MEASURED_SIZE: u64 = 1000;
 
-/// What has become of a key.
+/// The result of restoring one key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Outcome {
     Restored,
@@ -32,9 +32,9 @@ pub(super) enum Outcome {
     Existing,
     /// The key's time to live has ended.
     Expired,
-    /// The server never takes this key, for this reason.
+    /// The server refuses this particular key, for this reason. The restore goes on with the other keys.
     Rejected(String),
-    /// The server takes no key now, for this reason.
+    /// The server refuses keys in general, for this reason. The restore fails.
     Failed(String),
     /// Restoring the key would do this harm, which the person has not accepted.
     Refused(String),
@@ -50,9 +50,9 @@ pub(super) struct Owner {
     /// Whether the memory of the server is checked before keys are sent. It is `false` if the server is known to have no
     /// `maxmemory`, or if the person has accepted that the server gets full.
     minds_memory: bool,
-    /// The most memory that a byte of a key has taken so far.
+    /// The highest ratio seen so far between the memory that a restored key takes on the server and its serialized size.
     growth: u64,
-    /// The size of the last key if it was sent alone, and the memory of the server before that.
+    /// If the last key was sent alone: its size, and the server's used memory before it was sent. The next `INFO` then gives `growth`.
     last_single: Option<(u64, u64)>,
 }
 
@@ -116,7 +116,7 @@ impl Owner {
         let now = wall_time().0 / 1000;
         for (key, needs_asking) in keys {
             outcomes.push(match self.read_reply("RESTORE", *needs_asking).await? {
-                // The server replies OK, and creates nothing.
+                // For a key that has expired already, `RESTORE` replies OK but creates nothing.
                 Ok(_) if (1..=now).contains(&key.expires_at) => Outcome::Expired,
                 Ok(_) => Outcome::Restored,
                 Err(outcome) => outcome,
@@ -127,7 +127,8 @@ impl Owner {
         Ok(outcomes)
     }
 
-    /// The outcomes that are known before RESTORE. Keys that must be sent have [`Outcome::Restored`].
+    /// Sends `EXISTS` for each key, and returns a preliminary outcome for each. [`Outcome::Restored`] here means that the key is
+    /// missing, and must still be sent.
     async fn find_existing(&mut self, keys: &[(&SavedKey, bool)]) -> Result<Vec<Outcome>> {
         let mut pipeline = Pipeline::default();
         for (key, needs_asking) in keys {
@@ -153,7 +154,8 @@ impl Owner {
         Ok(outcomes)
     }
 
-    /// The reply about one key, or what its error means for the key.
+    /// Reads the reply to `command` for one key, after the reply to `ASKING` if that was sent. An error reply becomes the key's
+    /// outcome.
     async fn read_reply(
         &mut self,
         command: &str,
@@ -183,7 +185,8 @@ impl Owner {
         }))
     }
 
-    /// How many of the next keys may be sent, by the memory that the server reports now. If none fits, the person decides.
+    /// Returns how many of the next keys, given by their `sizes`, fit into the free memory of the server. If none fits, the person must
+    /// accept that the server gets full, and all keys are then allowed.
     async fn count_fitting(
         &mut self,
         sizes: &[u64],

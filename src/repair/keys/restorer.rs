@@ -26,13 +26,14 @@ pub(crate) use tally::Tally;
 /// The default of `proto-max-bulk-len`.
 const LONGEST_VALUE: u64 = 512 << 20;
 
-/// Restores keys to a cluster. It follows migrations, and waits for an owner that has got no keys yet.
+/// Restores keys to a cluster. It follows slot migrations, and waits for slots that are not served at the moment.
 pub(crate) struct Restorer {
     routes: Routes,
     owners: BTreeMap<Target, Owner>,
-    /// The keys that the owner of an open slot still had, by database and slot. For all other keys, EXISTS would reply ASK.
+    /// The keys that the source of a migrating slot still had, by database and slot. They are listed with `CLUSTER GETKEYSINSLOT`,
+    /// because `EXISTS` would get an `ASK` error for every other key.
     unmoved: BTreeMap<(u32, u16), BTreeSet<Vec<u8>>>,
-    /// Lets one owner at a time ask the person.
+    /// Keeps the transfers to several primaries from asking the person at the same time.
     question: Mutex<()>,
     receipts: Receipts,
     progress: Progress,
@@ -40,7 +41,8 @@ pub(crate) struct Restorer {
 }
 
 impl Restorer {
-    /// Begins with the routes of the newest poll. Owners that the outage of another shard has stopped serve until the run ends.
+    /// Creates a restorer with the slot owners of the newest poll. If primaries refuse all keys only because another shard is down, it
+    /// turns off their `cluster-require-full-coverage` until the run ends.
     pub(crate) async fn start(session: &mut Session) -> Result<Self> {
         if session.view.coverage.count_uncovered() > 0
             || !list_owners_awaiting_coverage(&session.view).is_empty()
@@ -63,7 +65,8 @@ impl Restorer {
         })
     }
 
-    /// Restores the keys and libraries that the cluster lacks, and returns the keys that it had. It waits for slots that are not served.
+    /// Restores the keys and libraries of a batch that the cluster lacks, and returns the keys that the cluster had already. It waits
+    /// for slots that are not served.
     pub(crate) async fn restore<'a>(
         &mut self,
         session: &mut Session,
@@ -106,7 +109,7 @@ impl Restorer {
         Ok(existing)
     }
 
-    /// Fails unless the replicas of the owners get all keys so far.
+    /// Waits until the replicas of the primaries have all keys that were restored so far. Fails if they do not catch up in time.
     pub(crate) async fn require_copies(&mut self, session: &Session) -> Result<()> {
         for replicas in self.receipts.replicas.values_mut() {
             replicas.require_copies(session).await?;
@@ -207,7 +210,7 @@ impl Restorer {
         Ok(())
     }
 
-    /// Loads a library on each primary that replies and has none of its name.
+    /// Loads a function library on each primary that replies and has no library of that name.
     async fn restore_library(&mut self, session: &mut Session, code: &[u8]) -> Result<()> {
         let first_line =
             String::from_utf8_lossy(code.split(|byte| *byte == b'\n').next().unwrap_or_default());

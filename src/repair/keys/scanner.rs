@@ -33,7 +33,7 @@ pub(crate) struct KeyScanner {
     pub(crate) reads_only_importing: bool,
     /// The slots whose keys are left out.
     pub(crate) skipped: SlotSet,
-    /// If it is set, only the keys of these slots are read, by scripts.
+    /// If this is set, the scanner reads only the keys of the claimed slots, with scripts instead of `SCAN`.
     pub(crate) claims: Option<Claims>,
     terminal: Terminal,
     info: Info,
@@ -41,7 +41,7 @@ pub(crate) struct KeyScanner {
     databases: VecDeque<u32>,
     /// `None` if SCAN has reached the end of the current database.
     cursor: Option<u64>,
-    /// The keys that SCAN has listed and that were not read yet, each with its memory.
+    /// The keys that SCAN has listed and that were not read yet, each with its memory usage in bytes.
     listed: VecDeque<(Vec<u8>, u64)>,
     batch_bytes: u64,
     /// Whether the server replies to MEMORY USAGE.
@@ -170,7 +170,7 @@ impl KeyScanner {
         Ok((next, names.into_iter().map(<[u8]>::to_vec).collect()))
     }
 
-    /// The memory of each key. If the server does not report it, ten keys fill a batch.
+    /// Returns the `MEMORY USAGE` of each key. If the server refuses that command, each key counts as a tenth of a batch.
     async fn measure_keys(&mut self, names: &[&[u8]]) -> Result<Vec<u64>> {
         if self.has_sizes {
             let commands: &[&[&str]] = &[&["MEMORY", "USAGE"]];
@@ -181,7 +181,7 @@ impl KeyScanner {
             match replies {
                 Ok(sizes) => return Ok(sizes.iter().map(|size| size.unsigned().unwrap_or(0)).collect()),
                 Err(RepairError::Denied { .. }) => {}
-                // A script has error codes of its own for a command that is not allowed.
+                // Within a script, a denied command has another error code than `NOPERM`, so any error reply counts as a denial.
                 Err(RepairError::ErrorReply { .. }) if self.claims.is_some() => {}
                 Err(RepairError::ErrorReply { code, text, .. })
                     if QueryError::is_unsupported_reply(&code, &text) => {}
@@ -193,8 +193,8 @@ impl KeyScanner {
     }
 }
 
-/// Reads these keys of the selected database, without those that no longer exist. `importing` are the slots that the server may
-/// import. `info` is its reply.
+/// Reads the values and expiry times of these keys in the selected database, and skips the keys that no longer exist. `importing` are
+/// the slots that need `ASKING`. `info` is the server's `INFO`.
 pub(crate) async fn read_keys(
     server: &mut Connection,
     info: &Info,
@@ -208,7 +208,8 @@ pub(crate) async fn read_keys(
 
 /// The command that reads the expiry of a key, and the milliseconds to add to its reply.
 async fn choose_expiry_command(server: &mut Connection, info: &Info) -> Result<(&'static str, u64)> {
-    // Without PEXPIRETIME, the time to live is added to the time of the server. That is read first, so no key lives longer.
+    // Without PEXPIRETIME, the expiry is the server's time plus PTTL. The time is read before PTTL, so a restored key may expire
+    // slightly early, but never late.
     match Feature::ExpiryTimes.is_in(info) {
         Some(false) => Ok(("PTTL", read_milliseconds(server).await?)),
         _ => Ok(("PEXPIRETIME", 0)),
@@ -244,7 +245,7 @@ async fn read_milliseconds(server: &mut Connection) -> Result<u64> {
     Ok(seconds * 1000 + micros / 1000)
 }
 
-/// Prepares a connection to read a key that takes `size` bytes of memory.
+/// Sets the size limit for values on a connection, so that it can read a key that takes `size` bytes of memory.
 pub(crate) fn expect_size(server: &mut Connection, size: u64) {
     server.value_limit =
         size.saturating_mul(2).clamp(VALUE_LIMIT as u64, MAX_VALUE_BYTES).try_into().unwrap_or(usize::MAX);

@@ -68,7 +68,8 @@ pub(crate) async fn wait_for_all(
     }
 }
 
-/// The calls with the right pairs. A wrong pair stays, at the end, if no other call would end the hold of its primary.
+/// Corrects the primary of each call to the one that its node really replicates. If that leaves a named primary without any call, its
+/// original call is appended, so that its hold is still ended.
 pub(crate) fn correct_pairs(view: &ClusterView, calls: &[Repair]) -> Vec<Repair> {
     let primaries = Vec::from_iter(calls.iter().filter_map(find_named_primary));
     let mut corrected = Vec::new();

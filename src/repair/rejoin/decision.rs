@@ -25,11 +25,13 @@ pub(super) async fn offer_restore(session: &Session, restore: Restore, keys: u64
     session.print(format!("  $ {}", session.write_call(&Operation::Restore(restore))));
 }
 
-/// Renames the file of a node that has no writes of its own, so that the restore in the steps does not take it. Returns whether it has.
+/// Renames the saved file of a node to `PATH.outdated-TIME` if its primary has received all its writes. Restoring it would only bring
+/// back deleted keys, so the printed restore step must not find it. Returns whether the file was renamed.
 pub(super) async fn set_aside_if_outdated(session: &Session, node: NodeId, path: &Path) -> bool {
     let Some(primary) = find_primary_with_all_writes(&session.view, node) else { return false };
 
-    // A primary also deletes the keys of slots that it loses, and no client has asked for that.
+    // A primary also deletes the keys of slots that it loses, without any client asking for it. So the file stays if the cluster lacks
+    // any of its keys outside the primary's slots.
     let other_slots = SlotSet::all().difference(&primary.slots);
     if count_missing_in_file(session, path, &other_slots).await != Some(0) {
         return false;

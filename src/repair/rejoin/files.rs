@@ -23,7 +23,7 @@ pub(super) struct NodeFile {
     pub(super) writer: KeyWriter,
 }
 
-/// The saves of one call.
+/// The nodes that one call of `rejoin` saves, and the files that it writes for them.
 pub(super) struct Files<'a> {
     pub(super) arguments: &'a Rejoin,
     /// The servers whose hold the call ends.
@@ -40,7 +40,8 @@ impl<'a> Files<'a> {
         Self { arguments, holders: Vec::new(), named: None, saved: Vec::new(), written: Vec::new() }
     }
 
-    /// Whether an earlier file has what a person expects under its name: keys from the present incident of `node`.
+    /// Whether an existing file may keep its name: it was saved in the present incident, and from `node`, one of its replicas, or
+    /// another node that this run saves under that name.
     pub(super) fn is_in_place(&self, session: &Session, earlier: &EarlierFile, node: Option<NodeId>) -> bool {
         let Some(saved) = earlier.node.and_then(|id| session.view.member(id)) else { return false };
         let is_for_node = node.is_none_or(|id| id == saved.id || saved.primary == Some(id));
@@ -64,14 +65,16 @@ impl<'a> Files<'a> {
             return named.file.clone();
         }
 
-        // A person restores `--file` as the keys of the named node. If the call names the primary, it is for the newest copy.
+        // With `--no-restore` or `--each`, `--file` is reserved for the named node, because a person will restore it as that node's
+        // keys. Otherwise, or if the named node is a primary, it gets the newest copy, which is saved first.
         let names_primary = session.view.primaries().any(|it| Some(it.id) == self.named);
         let is_for_named = (self.arguments.no_restore || group.is_some()) && !names_primary;
         let is_meant = if is_for_named { self.named == Some(node) } else { self.saved.is_empty() };
         if is_meant { self.arguments.file.clone() } else { None }
     }
 
-    /// Chooses the path to which a node is saved, and the earlier file whose name it takes afterwards.
+    /// Chooses the path to which a node is saved. If a file has the wanted name already, the path is a temporary one, and the existing
+    /// file is returned so that it can be replaced afterwards.
     async fn choose_path(&self, session: &Session, node: NodeId) -> (PathBuf, Option<EarlierFile>) {
         let own_name = KeyWriter::choose_path(&node.to_string(), "");
         let Some(path) = self.find_given_path(session, node) else {
@@ -106,7 +109,8 @@ impl<'a> Files<'a> {
         Ok(Some(NodeFile { node, earlier, writer: KeyWriter::create(&path, &way_out)?.with_origin(&origin) }))
     }
 
-    /// Saves all nodes, also those that return meanwhile. Returns the restore that is due, with its number of keys.
+    /// Saves all nodes that wait at the holds, including those that return meanwhile. Returns the restore of the newest copy and its
+    /// number of keys; `None` with `--no-restore`, or if no node was saved.
     pub(super) async fn save_all(
         &mut self,
         session: &mut Session,
@@ -155,13 +159,14 @@ impl<'a> Files<'a> {
     }
 }
 
-/// The path for a value of `--file`. `rejoin` writes no keys to standard output, because it could not prove that they have arrived.
-/// So `-` is a file, and gets the name by which `restore` reads that file.
+/// Turns the value `-` of `--file` into `./-`. `rejoin` never writes keys to standard output, because it could not verify that they
+/// have arrived. So `-` is an ordinary file, which `restore` reads only under the name `./-`.
 pub(super) fn escape_dash(path: &Path) -> PathBuf {
     if path == Path::new("-") { Path::new(".").join(path) } else { path.to_owned() }
 }
 
-/// Gives a new file the name of an earlier one. Within one incident, a far smaller copy does not take the name.
+/// Replaces an earlier file with a new one, and keeps the earlier file under another name. Fails if both are from the same incident and
+/// the new file is less than half as large.
 async fn take_name(session: &Session, newer: &Path, earlier: &EarlierFile) -> Result<()> {
     if earlier.is_current {
         require_similar_size(newer, &earlier.path).await?;
@@ -187,7 +192,7 @@ async fn write_file(session: &mut Session, NodeFile { node, earlier, writer }: &
     if let Some(earlier) = earlier {
         match take_name(session, writer.name.as_ref(), earlier).await {
             Ok(()) => writer.name = earlier.path.display().to_string(),
-            // Both files stay, so the rejoin can go on.
+            // The new file keeps its temporary name. No keys are lost, so the rejoin goes on.
             Err(error) => session.print(error.to_string()),
         }
     }

@@ -19,7 +19,8 @@ use rce_polling::system_clock::wall_time;
 /// What a person can still do about keys that no file has.
 const USE_COPY: &str = "If you have copied its data directory, restore the keys from that copy.";
 
-/// Describes the keys that the node of the call has deleted together with its slots. Only a node that has not synced yet shows that.
+/// Describes the keys that the node of the call has deleted when it learned that their slots belong to another shard. This can be
+/// detected only before the node has synced.
 pub(super) fn describe_deleted_keys(session: &Session, arguments: &Rejoin, id: NodeId) -> Option<String> {
     let successor = find_node(&session.view, arguments.primary.as_ref()?).ok()?;
     let text = describe_keys_deleted_with_slots(&session.view, session.view.member(id)?, successor)?;
@@ -70,7 +71,7 @@ pub(super) async fn describe_missed_keys(
     Some(format!("{sync} {consequence} {USE_COPY}"))
 }
 
-/// The files of a node: that of `--file`, and those that `rejoin` has named itself.
+/// Lists the saved files of a node: the one that `--file` names, and those with a generated name in the same directory.
 async fn list_files(session: &Session, files: &Files<'_>, id: NodeId) -> Vec<EarlierFile> {
     let given = files.arguments.file.as_deref();
     let start = KeyWriter::write_name_start(&id.to_string());
@@ -110,7 +111,7 @@ pub(super) async fn leave_file(session: &Session, files: &mut Files<'_>) -> Resu
     let new_path = if earlier.is_some() { name_with_time(path, "newer") } else { path.clone() };
     let result = match write_substitute(session, files, id, &new_path).await {
         Ok(result) => result,
-        // No older file has this name, so a later restore cannot take a wrong file.
+        // The error is only printed: no older file has this name, so a later restore cannot take a wrong file.
         Err(error) if earlier.is_none() => {
             session.print(format!("No file {name} is written. {}", error.to_string().trim_end()));
             return Ok(());
@@ -158,7 +159,8 @@ async fn write_substitute(
     Ok(None)
 }
 
-/// Records on the files of a call that their nodes have rejoined. A repeated call then keeps them, and the next incident does not.
+/// Records on the files of a call that their nodes have rejoined. A repeated call then leaves the files in place, while a call in a
+/// later incident replaces them.
 pub(super) async fn record_ends(session: &Session, files: &Files<'_>, has_missed_keys: bool) {
     for path in files.written.iter().chain(&files.arguments.file) {
         let Some(file) = EarlierFile::examine(session, path).await else { continue };

@@ -26,7 +26,7 @@ impl Selection {
     }
 }
 
-/// Judges each owner of the saved slots, and prints the results.
+/// Decides for each owner of the saved slots whether it has lost keys since the save, and prints the decision.
 pub(super) async fn select_lost_slots(session: &mut Session, contents: &Contents) -> Result<Selection> {
     let slots = if contents.is_complete { contents.slots.clone() } else { contents.list_own_slots() };
     if !slots.is_disjoint(&session.view.coverage.unassigned) {

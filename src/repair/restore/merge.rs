@@ -14,7 +14,8 @@ pub(super) fn find_foreign_origin<'a>(session: &Session, contents: &'a Contents)
     contents.origin.as_ref().filter(|origin| origin.is_foreign_to(&session.view, name))
 }
 
-/// What a restore of foreign keys into these slots would do; `None` if the slots have no keys that they could mix with.
+/// Describes the risk of restoring another cluster's keys into these slots: they would mix with the keys that are there. Returns `None`
+/// if the slots are empty.
 pub(super) async fn describe_merge(session: &Session, origin: &Origin, slots: &SlotSet) -> Option<String> {
     let mut total = Some(0);
     for owner in session.view.owners().filter(|owner| !owner.slots.is_disjoint(slots)) {

@@ -10,7 +10,8 @@ use rce_diagnosis::operations::origin::{Origin, describe_cluster, is_in_other_cl
 use rce_polling::system_clock::wall_time;
 
 impl Session {
-    /// Refuses a call whose receivers and seeds are not all in the cluster of the newest poll.
+    /// Refuses a call if one of its seeds, or a node that would get its commands, belongs to another cluster than that of the newest
+    /// poll.
     pub(crate) async fn check_place(&self, command: &Repair) -> Result<()> {
         let seed = match &command.operation {
             Operation::Restore(restore) => Some(&restore.seed),
@@ -20,7 +21,8 @@ impl Session {
         let receivers = command.operation.list_receivers().into_iter().map(|name| (name, false));
 
         for (name, is_seed) in seeds.chain(receivers) {
-            // A member that does not reply is awaited by the operation. Another server may have taken its address, though.
+            // A known member passes even if it does not reply, because the operation waits for it. It is checked only if another server
+            // has taken its address.
             let is_member = find_node(&self.view, name).is_ok_and(|node| node.replaced_by.is_none());
             if is_member {
                 continue;
@@ -31,7 +33,8 @@ impl Session {
             let table = async { self.connect(&target).await?.read_table().await }.await;
             let is_foreign = match &table {
                 Ok(table) => is_in_other_cluster(&self.view, table, is_seed),
-                // The configured login is not sent to this server, so only its own cluster could show that it belongs here.
+                // A seed that demands a login counts as foreign: the cluster does not list it, and it does not get the configured
+                // login, so its node table cannot be read.
                 Err(error) => is_seed && error.needs_other_login() && self.view.has_reply(),
             };
             if is_foreign {
@@ -49,7 +52,7 @@ impl Session {
         describe_cluster(&self.view, self.access.find_configured_name())
     }
 
-    /// The origin of the keys of a server, for a file. `info` is its reply.
+    /// Reads where the keys of a server come from, for the first command of a key file. `info` is the server's `INFO`.
     pub(crate) async fn read_origin(&self, server: &mut Connection, info: &Info) -> Result<Origin> {
         let is_in_cluster = info.text("cluster_enabled") == Some("1");
         let table = if is_in_cluster { Some(server.read_table().await?) } else { None };

@@ -1,5 +1,5 @@
-//! Watches the servers that an operation relies on. A reply proves nothing if its server has restarted, changed its role or been
-//! flushed since, so no run succeeds before they were read once more.
+//! Watches the servers that an operation relies on. Earlier replies are worthless if a server has since restarted, changed its role or
+//! been flushed. So each watched server is read once more before a run reports success.
 
 use std::collections::BTreeMap;
 
@@ -42,7 +42,7 @@ impl Session {
         self.watched.remove(target);
     }
 
-    /// Fails unless each watched server replies, and is as the operation needs it.
+    /// Fails if a watched server does not reply, or has changed in a way that its `Reliance` forbids.
     pub(crate) async fn check_watched(&mut self) -> Result<()> {
         self.compare_watched().await.map(drop)
     }
@@ -89,7 +89,7 @@ impl Session {
     }
 }
 
-/// Reads what shows a restart, a change of role and a flush.
+/// Reads `INFO` and the command statistics of a server. Comparing two such states shows a restart, a change of role or a flush.
 pub(crate) async fn read_state(server: &mut Connection) -> Result<ServerState> {
     let info = server.read_info().await?;
     let commands = match server.call_for_text(&["INFO", "commandstats"]).await {

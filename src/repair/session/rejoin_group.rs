@@ -24,7 +24,8 @@ pub(crate) struct NamedNode {
 
 /// The nodes of all calls. A call saves each node that waits at its hold, also the node of another call.
 pub(crate) struct RejoinGroup {
-    /// The call with `--each`, which repeats the whole run. One of its calls alone would end a hold that another node needs.
+    /// The whole command with `--each`. It is printed as the way to repeat the run, because a single call could end a hold that another
+    /// node still needs.
     pub(crate) command: Repair,
     pub(crate) nodes: Vec<NamedNode>,
 }

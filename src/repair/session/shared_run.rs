@@ -32,19 +32,19 @@ struct SharedCluster {
     /// The newest poll, and when it began.
     view: Arc<ClusterView>,
     polled_at: Option<Instant>,
-    /// The number of logins that have replaced the first one.
+    /// How often the login has been replaced so far.
     logins: usize,
     /// Whether there is no further login to try.
     is_last_login: bool,
 }
 
-/// The part of one call in the run.
+/// The state that one call keeps about the shared run, with the locks that it holds.
 pub(super) struct Share {
     run: Arc<SharedRun>,
     announcement: Option<OwnedRwLockReadGuard<()>>,
     asks_separately: bool,
     settings: Option<OwnedMutexGuard<()>>,
-    /// The number of the login with which this call has begun its attempt.
+    /// The value of `SharedCluster::logins` when this call last took a login. If they differ, another call has found a new login since.
     login: usize,
 }
 
@@ -111,7 +111,8 @@ impl Session {
         Arc::clone(&self.share.as_ref()?.run.transfers).acquire_owned().await.ok()
     }
 
-    /// Returns a poll that has begun after this call. All calls that wait for one get the same.
+    /// Returns a poll that began after this function was called. In a shared run, all calls that wait at the same time get the same
+    /// poll.
     pub(super) async fn poll(&mut self) -> Arc<ClusterView> {
         let Some(share) = &self.share else { return self.access.poll(&self.view, &self.first_view).await };
         let wanted_at = Some(Instant::now());

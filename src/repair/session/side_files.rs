@@ -30,7 +30,8 @@ impl Session {
         self.files.backup.is_some()
     }
 
-    /// Adds keys to the backup. If the disk is full, the run goes on without one: it also waits for the replicas.
+    /// Adds keys to the backup. If the write fails, as on a full disk, the run goes on without a backup, because it also waits until
+    /// the replicas have the keys.
     pub(crate) async fn back_up(&mut self, database: u32, keys: &[SavedKey]) {
         let Some(file) = &mut self.files.backup else { return };
         if let Err(error) = file.write_and_flush(database, keys).await {
@@ -66,7 +67,8 @@ impl Session {
         file.sync().await
     }
 
-    /// Completes the files. After a disturbance, it adds the restore of the backup to the way forward.
+    /// Finishes the files, and removes the backup if the run has succeeded. If the run has failed because a watched server failed or
+    /// changed, the restore of the backup is added to the way forward.
     pub(super) async fn close_files(&mut self, has_succeeded: bool) -> Result<()> {
         if let Some(mut file) = self.files.dropped.take().filter(KeyWriter::can_finish) {
             file.finish().await?;

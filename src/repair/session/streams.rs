@@ -1,4 +1,5 @@
-//! Writes the commands that keep keys on the machine of the person, for a run that cannot write its file.
+//! Writes shell commands that save keys through standard output to the person's own machine. They are suggested when a run cannot write
+//! its file.
 
 use std::path::Path;
 
@@ -32,7 +33,7 @@ impl Session {
         }
     }
 
-    /// What the person must do before these lines.
+    /// Returns the sentence that asks the person to set `PASSWORD` for the lines of `write_streams`; empty if they need no password.
     pub(crate) fn describe_stream_login(&self) -> &'static str {
         if self.access.write_login_by_input().is_some() {
             " Set PASSWORD in your shell first, with `read -rs PASSWORD`."

@@ -34,7 +34,8 @@ pub(super) struct Leftovers {
 }
 
 impl Session {
-    /// Changes a setting until [`Self::undo`] or the end of the run. It prints the way back first.
+    /// Changes a setting until [`Self::undo`] or the end of the run. It first prints the command that restores the old value, in case
+    /// the run is killed.
     pub(crate) async fn set_temporarily(
         &mut self,
         server: &mut Connection,
@@ -57,7 +58,8 @@ impl Session {
         result.map(drop)
     }
 
-    /// Adds a command that [`Self::undo`] sends. Call it before the change, which may be interrupted.
+    /// Adds a command that [`Self::undo`] sends. Call it before the change, so that the change is also undone if a signal interrupts
+    /// it.
     pub(crate) fn add_undo(&mut self, target: &Target, words: &[&str]) {
         self.leftovers.commands.push((target.clone(), words.iter().map(|word| (*word).to_owned()).collect()));
     }
@@ -67,7 +69,8 @@ impl Session {
         self.leftovers.commands.len()
     }
 
-    /// Records marks `IMPORTING` that [`Self::undo`] removes. Call it before they are set, which may be interrupted.
+    /// Records `IMPORTING` marks that [`Self::undo`] removes. Call it before they are set, so that they are also removed if a signal
+    /// interrupts that.
     pub(crate) fn add_marks(&mut self, target: &Target, slots: &SlotSet) {
         if !slots.is_empty() {
             let known = self.leftovers.marks.entry(target.clone()).or_default();
@@ -75,7 +78,8 @@ impl Session {
         }
     }
 
-    /// Turns the marks into commands, except for those that a migration has taken over or that are gone.
+    /// Adds a `CLUSTER SETSLOT … STABLE` to the undo commands for each recorded `IMPORTING` mark. It skips marks that are gone, and
+    /// slots that a real migration now moves to the node.
     async fn prepare_removal_of_marks(&mut self) {
         if self.leftovers.marks.is_empty() {
             return;
@@ -95,12 +99,12 @@ impl Session {
         }
     }
 
-    /// Drops the commands after the first `earlier` ones, because there is nothing to undo.
+    /// Drops the undo commands that were added since `count_undo` returned `earlier`.
     pub(crate) fn forget_undo_since(&mut self, earlier: usize) {
         self.leftovers.commands.truncate(earlier);
     }
 
-    /// Undoes the temporary changes, newest first. Those that fail are kept.
+    /// Sends each server its undo commands, newest first. If that fails for a server, its commands are kept for another attempt.
     pub(crate) async fn undo(&mut self) -> Result<()> {
         self.prepare_removal_of_marks().await;
         let mut result = Ok(());
@@ -116,7 +120,8 @@ impl Session {
         result
     }
 
-    /// A server can refuse a command for a moment, such as `CLUSTER REPLICATE` during the handshake with the primary.
+    /// Sends commands, and repeats them while the server replies with an error. Some errors are brief, such as that for
+    /// `CLUSTER REPLICATE` during the handshake with the primary.
     async fn send_until_accepted(&self, target: &Target, commands: &[&Vec<String>]) -> Result<()> {
         let mut server = self.connect(target).await?;
         for _ in 0..UNDO_REPEATS {
@@ -145,9 +150,9 @@ impl Session {
         };
     }
 
-    /// Undoes what is temporary, and names what is left.
+    /// Undoes the temporary changes. If that fails, it prints the commands that the person must send.
     pub(crate) async fn undo_at_the_end(&mut self) -> Result<()> {
-        // A run that has asked for another login must undo what it did with the first one.
+        // A change of the login withdraws the consent. It is given again here, so that the changes of the first attempt can be undone.
         self.consent.set(self.consent.is_given() || !self.leftovers.commands.is_empty());
         let Err(error) = self.undo().await else { return Ok(()) };
         print_error(&error.to_string());

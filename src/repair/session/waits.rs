@@ -21,7 +21,7 @@ use rce_diagnosis::operations::nodes::{find_target, is_host_name, parse_target};
 /// How long a server that was just started may take to reply, or to load more of its data.
 pub(crate) const NODE_WAIT: Duration = Duration::from_secs(15);
 
-/// Time between two looks at something that is awaited.
+/// Time between two polls while waiting for something.
 pub(crate) const PAUSE: Duration = Duration::from_millis(250);
 
 /// What to try if a node that was just started does not reply.
@@ -29,7 +29,7 @@ const EXITS_AT_START: &str =
     "If the server exits at its start, read its log. The usual causes are a full disk and a damaged AOF.";
 
 impl Session {
-    /// The longest time for a change of the topology: an election that has failed is repeated after four node timeouts.
+    /// How long to wait for a change of the topology. It covers four node timeouts, after which a failed election is repeated.
     pub(crate) fn topology_wait(&self) -> Duration {
         Duration::from_secs_f64(4.0 * self.view.node_timeout()) + NODE_WAIT
     }
@@ -139,7 +139,8 @@ impl Session {
         }
     }
 
-    /// Whether a name may be that of a pod which no member is known by yet. DNS has the name of a pod only when the pod is ready.
+    /// Whether `name` may be a pod whose member has no known pod name yet. DNS has the name of a pod only when the pod is ready, so
+    /// such a name is worth waiting for.
     fn may_be_new_pod(&self, name: &str) -> bool {
         is_host_name(name)
             && self.view.has_pods()
@@ -192,7 +193,7 @@ fn is_about_login(error: &QueryError) -> bool {
     matches!(error, QueryError::Auth(_) | QueryError::Denied(_))
 }
 
-/// The wait for a server. It begins again whenever the server has loaded more of its data.
+/// The deadline for a server that is starting. It is extended whenever the server has loaded more of its data.
 struct LoadingWait {
     end: Instant,
     loaded_bytes: Option<u64>,

@@ -37,7 +37,8 @@ impl Session {
         self.consent.is_given() && !matches!(error, RepairError::Invalid(_) | RepairError::Cancelled)
     }
 
-    /// Finds out whether a server has failed under the run, and waits for its failover. The way forward then names its successor.
+    /// After a failed run, reports a watched server that has changed, and waits for any failover in progress. The way forward can then
+    /// name the new primary.
     pub(crate) async fn examine_failure(&mut self) {
         if !self.is_disturbed
             && let Err(error @ RepairError::Failed(_)) = self.check_watched().await
@@ -62,7 +63,7 @@ impl Session {
         }
     }
 
-    /// Prints what to do after a change of the topology was refused, whatever the reason is.
+    /// Prints the next step if an operation on the topology was refused, or a node did not reply.
     pub(super) fn print_next_step(&self, error: &RepairError) {
         let is_refused = matches!(error, RepairError::Refused(_) | RepairError::NoReply { .. });
         let changes_topology = matches!(
@@ -116,7 +117,7 @@ impl Session {
         }
     }
 
-    /// Replaces the name of a primary that has lost its role by that of the present owner of its slots.
+    /// If the named primary no longer serves slots, replaces `name` with the address of the node that has taken them over.
     fn name_successor(&self, name: &mut String) {
         let Ok(named) = find_node(&self.first_view, name) else { return };
         if self.view.member(named.id).is_some_and(|node| node.is_up() && node.owns_slots()) {
@@ -130,7 +131,8 @@ impl Session {
         }
     }
 
-    /// Whether a node had keys but no slots, and does not reply now. It may come back, or its replica may claim the slots of the keys.
+    /// Whether a node had keys but no slots in the first poll, and does not reply now. The way forward must not name it as the new
+    /// owner, because either it or its replica may come back with these keys.
     fn has_left_with_unowned_keys(&self, name: &str) -> bool {
         find_node(&self.first_view, name).is_ok_and(|node| {
             node.keys().is_some_and(|keys| keys > 0)
@@ -139,7 +141,7 @@ impl Session {
         })
     }
 
-    /// A node as an argument.
+    /// Formats the address of a node as an argument of `repair`, with `rediss://` if the cluster uses TLS.
     pub(crate) fn write_address(&self, node: &Member) -> Option<String> {
         let target = node.replies_at()?;
         let uses_tls = self.access.cluster().tls.is_some() && matches!(target, Target::Tcp(_));
@@ -152,7 +154,8 @@ impl Session {
     }
 }
 
-/// The primary that has most of the slots which a node had in the `first` poll, or else one that was its replica then.
+/// Finds the successor of the primary `earlier`: the primary that now has most of its slots, or else a primary that was its replica in
+/// the `first` poll.
 fn find_owner<'a>(view: &'a ClusterView, first: &ClusterView, earlier: &Member) -> Option<&'a Member> {
     let owners = view.owners().filter(|owner| !owner.slots.is_disjoint(&earlier.slots));
     let heir =

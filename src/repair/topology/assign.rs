@@ -34,7 +34,8 @@ pub(crate) async fn run(session: &mut Session, arguments: &Assign) -> Result<()>
     if let Some(name) = &arguments.from {
         request.from = match find_absent(session, name).await {
             Ok(id) => Some(id),
-            // After an earlier run, the owner may be forgotten.
+            // An earlier run may have assigned the slots and made the cluster forget the old owner. That is no error if all slots are
+            // served.
             Err(_) if arguments.slots.difference(&session.view.coverage.covered).is_empty() => None,
             Err(error) => return Err(error),
         };

@@ -29,7 +29,8 @@ async fn find_key_places(session: &Session, node: &Member) -> Result<KeyPlaces> 
     }
     places.slots = foreign.slots;
 
-    // The slots that a primary imports, and the slots that only its own table gives it, are not foreign.
+    // `count_foreign_keys` skips the slots that a primary imports, and those that only its own node table gives it. They are counted
+    // here.
     let accepted = session.view.reference_row(node.id).map(|row| row.slots.clone()).unwrap_or_default();
     let imported = table.owned_or_importing_slots().difference(&accepted.intersection(&node.slots));
     for database in list_databases(&info) {

@@ -33,7 +33,7 @@ const HUGE_KEY: u64 = 16 << 20;
 
 const FAILURE: &str = "Some slots are still open.";
 
-/// The keys that both nodes have, by database.
+/// The keys that exist on both the owner and the target of a migration, by database.
 type Doubles = BTreeMap<u32, BTreeSet<Key>>;
 
 pub(crate) async fn run(session: &mut Session, arguments: &CloseSlots) -> Result<()> {
@@ -52,7 +52,7 @@ pub(crate) async fn run(session: &mut Session, arguments: &CloseSlots) -> Result
     let origin = session.read_origin(&mut server, &info).await?;
     session.open_backup(&owner.to_string(), &origin);
 
-    // Only a second poll has the shard ids, which show the successor of a failed node.
+    // This polls again, because only a second poll reads the shard ids, which show the successor of a failed node.
     session.reach_cluster().await?;
     let announce = async |session: &Session| match decide_move(&session.view, owner, target) {
         Ok(plan) if !plan.terms.is_empty() => describe_keys(session, owner, target, plan).await.map(Ok),
@@ -75,12 +75,14 @@ pub(crate) async fn run(session: &mut Session, arguments: &CloseSlots) -> Result
         .await?;
 
     if !plan.terms.is_empty() {
-        // The printed plan also has the commands with placeholders.
+        // The plan is decided again to get only the commands that open the slots. The printed plan also has commands with placeholders,
+        // which cannot be sent.
         let marks = decide_move(&session.view, owner, target).map_err(|_| RepairError::refuse(CHANGED))?;
         send_marks(session, &marks.commands).await?;
         let note = "The remaining slots stay open.";
         session.set_failure_note("slots", Some(note.to_owned()));
-        // From now on the owner creates no key in these slots, so its databases with keys are known.
+        // The migration is opened only now, because it reads which databases have keys. Once the slots are marked, the owner creates no
+        // new key in them.
         move_slots(session, Migration::open(session, owner, target).await?, &plan.terms, target).await?;
         session.look().await;
     }
@@ -105,7 +107,8 @@ async fn send_marks(session: &mut Session, commands: &[NodeCommand]) -> Result<(
     }
 }
 
-/// Adds the keys to a plan: how they move, the huge ones, and whether they fit.
+/// Completes a plan for the announcement: the number and size of the keys, the commands that move them, and cautions about huge keys,
+/// the target's memory and a missing backup.
 async fn describe_keys(
     session: &Session,
     owner: NodeId,
@@ -182,7 +185,7 @@ async fn move_slots(
     }
 
     let mut replicas = Replicas::find(session, &mut migration.target).await?;
-    // A replica that lags shows before the first key is deleted.
+    // This check comes before the first `MIGRATE`, so that a lagging replica stops the run before any key is deleted.
     replicas.require_copies(session).await?;
 
     let mut moved = 0;
@@ -201,7 +204,7 @@ async fn move_slots(
                 progress.report(|| format!("Moved {}.", format_keys(moved as u64)));
             }
 
-            // The owner deletes the keys that it has in a slot when it learns that the slot has moved.
+            // The slot must be empty before it changes owner, because the old owner then deletes the keys that it still has in it.
             if !list_keys(&mut migration.owner, slot).await?.is_empty() {
                 return Err(RepairError::Failed(format!(
                     "{} still has keys in slot {slot}.",
@@ -223,7 +226,8 @@ async fn move_slots(
     Ok(())
 }
 
-/// `MIGRATE` deletes a key before any replica of the target has it, so the keys go into the backup first.
+/// Migrates a batch of keys, and waits for the target's replicas. The keys are written to the backup first, because `MIGRATE` deletes
+/// them from the owner before any replica of the target has them.
 async fn move_batch(
     session: &mut Session,
     migration: &mut Migration,
@@ -239,7 +243,8 @@ async fn move_batch(
         }
     }
 
-    // A restore of the backup overwrites no old value. So the replicas must have the new one while the owner still does.
+    // Keys that both nodes have are sent with `COPY` first, so that the target's replicas get the new value while the owner still has
+    // it. The backup would not help after a failover, because a restore never overwrites the old value.
     let passes: &[&[&str]] = if replaces { &[&["COPY", "REPLACE"], &["REPLACE"]] } else { &[&[]] };
     for options in passes {
         migration.send_batch(keys, options).await.map_err(|error| explain(error, migration))?;

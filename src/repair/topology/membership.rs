@@ -17,7 +17,7 @@ use rce_diagnosis::operations::server_state::Reliance;
 use rce_diagnosis::operations::topology::plan::{NodeCommand, Stop};
 use rce_diagnosis::operations::topology::{forget, meet, resync};
 
-/// A node ignores a forgotten node for a minute.
+/// How long `meet` keeps trying. It exceeds the minute for which a node ignores a peer after `CLUSTER FORGET`.
 const BAN_WAIT: Duration = Duration::from_secs(70);
 
 pub(crate) async fn run_forget(session: &mut Session, arguments: &Forget) -> Result<()> {
@@ -84,14 +84,15 @@ pub(crate) async fn run_meet(session: &mut Session, arguments: &Meet) -> Result<
         .await?;
 
     let failure = "Not all nodes reach each other. Check that their cluster bus ports are open, and announced correctly.";
-    // Since Redis 7.2, the next ping of any peer can bring a ban back. Each peer pings within half of the node timeout.
+    // Since Redis 7.2, pings spread the ban on a forgotten node, so the cluster can drop a node again just after it has joined. A new
+    // node must therefore stay known for half the node timeout, within which each peer pings.
     let table = read_server(session, &guide).await?.rows;
     let is_new = |target| {
         let member = session.view.members.iter().find(|member| member.replies_at() == Some(target));
         member.is_some_and(|member| table.iter().all(|row| row.id != member.id))
             || session.view.non_members.iter().any(|node| node.target == *target)
     };
-    // In any case one more poll follows, which shows the replicas that still call an old address.
+    // For known nodes, one short pause is enough. It forces one more poll, which shows replicas that still connect to an old address.
     let ping_time = Duration::from_secs_f64(session.view.node_timeout() / 2.0 + 1.0);
     let proof = if targets.iter().any(is_new) { ping_time } else { PAUSE };
 
@@ -160,7 +161,8 @@ pub(crate) async fn run_resync(session: &mut Session, arguments: &Resync) -> Res
 
     let earlier = session.count_undo();
     session.add_undo(&target, &Vec::from_iter(replicate.words.iter().map(String::as_str)));
-    // Deleting many keys takes long. Both commands go out together, so that an interruption leaves the node in the cluster.
+    // The reset deletes all keys, which can take long. It is sent in one pipeline with `CLUSTER MEET`, so that an interruption cannot
+    // leave the node outside the cluster.
     server.patience = LONG_REPLY_TIMEOUT;
     session.has_changed = true;
     server.call_all(&[&reset.words, &meet.words]).await?;

@@ -27,7 +27,7 @@ pub(super) type Key = Vec<u8>;
 pub(super) struct Migration {
     pub(super) owner: Connection,
     pub(super) target: Connection,
-    /// Where the owner connects.
+    /// The address at which the owner reaches the target, for `MIGRATE`.
     pub(super) address: Address,
     pub(super) timeout: Duration,
     /// The reply of the owner to `INFO` at the start.
@@ -88,7 +88,8 @@ impl Migration {
         Ok(list_keys(&mut self.owner, slot).await?.into_iter().filter(|key| arrived.contains(key)).collect())
     }
 
-    /// The first of these keys that move together. Either all or none of them are in `doubles`.
+    /// Returns the leading `keys` that fit into one `MIGRATE`. Either all or none of them are in `doubles`, because only those keys are
+    /// sent with `REPLACE`.
     pub(super) fn choose_batch<'a>(
         &self,
         keys: &'a [(Key, u64)],
@@ -114,7 +115,7 @@ impl Migration {
         values
     }
 
-    /// Lets the owner take long if the first key is large. Returns its usual time limit.
+    /// Raises the timeout of the owner's connection if the first key is large. Returns the previous timeout, which the caller restores.
     fn allow_time(&mut self, keys: &[(Key, u64)]) -> Duration {
         let usual = self.owner.patience;
         if keys.first().is_some_and(|(_, size)| *size > BATCH_BYTES) {
@@ -142,7 +143,7 @@ impl Migration {
         Ok(())
     }
 
-    /// The command as the person reads it.
+    /// The `MIGRATE` command for the announcement, with placeholders for the database, the login and the keys.
     pub(super) fn describe(&self) -> NodeCommand {
         let login = if self.login.is_empty() { "" } else { " AUTH2 USER PASSWORD" };
         let Address { host, port } = &self.address;
@@ -165,7 +166,8 @@ pub(super) async fn list_keys(server: &mut Connection, slot: u16) -> Result<Vec<
     keys.ok_or_else(|| server.reject_reply("CLUSTER GETKEYSINSLOT"))
 }
 
-/// The first login that the target accepts, as arguments of `MIGRATE`; none if it accepts none, and so needs none.
+/// Returns the first login that the target accepts, as arguments of `MIGRATE`. If it accepts none, the result is empty: our connection
+/// works, so the target needs no login.
 async fn find_login(session: &Session, target: &mut Connection) -> Result<Vec<Vec<u8>>> {
     let logins = session.access.create_connector(&target.target, true).list_login_commands().await;
     for login in logins.map_err(|reason| RepairError::from_query(&target.target, reason))? {

@@ -16,14 +16,15 @@ use rce_diagnosis::operations::server_state::Reliance;
 use rce_diagnosis::operations::topology::addresses::find_former_holder;
 use rce_diagnosis::operations::topology::plan::{Decision, NodeCommand, Plan, Stop};
 
-/// Time after which the commands of a plan are sent again. A request for a failover lasts five seconds.
+/// Time after which the commands of a plan are sent again. It is shorter than the five seconds after which a `CLUSTER FAILOVER`
+/// expires.
 pub(super) const REPEAT: Duration = Duration::from_secs(3);
 
-/// The message for a poll that gives other terms than those to which the person has agreed.
+/// The message if a later poll leads to another plan than the one that the person has agreed to.
 pub(super) const CHANGED: &str = "The cluster has changed. Run the command again.";
 
-/// The number of polls in a row that must show an obstacle. A poll reads the nodes at different moments, so a single poll can show half of
-/// a change.
+/// How many polls in a row must show an obstacle before a plan fails. One is not enough, because a poll reads the nodes at different
+/// moments and can show half of a change. It is also the number of failed sends after which a plan fails.
 const CONFIRMATIONS: u32 = 3;
 
 /// The most lines of commands that are printed, except in a dry run.
@@ -32,7 +33,8 @@ const PRINTED_COMMANDS: usize = 12;
 /// The most connections that are open at once.
 const OPEN_CONNECTIONS: usize = 64;
 
-/// The id of a node that is expected to be down. Its address may belong to another server by now.
+/// Finds the id of a node that is expected to be down. The node that formerly had this address is preferred, because another server may
+/// reply there by now.
 pub(super) async fn find_absent(session: &Session, name: &str) -> Result<NodeId> {
     match find_former_holder(&session.view, name) {
         Some(id) => Ok(id),
@@ -168,7 +170,7 @@ pub(super) async fn carry_out<T: PartialEq>(
             Ok(new) if sent_at.is_none_or(|at: Instant| at.elapsed() >= attempts.interval) => {
                 session.check_risks(&new.risks)?;
                 if sent_at.is_none() {
-                    // A decision can count keys for long, and the servers need the whole time.
+                    // The time limit starts with the first send, because deciding can take long when keys are counted.
                     start = Instant::now();
                 }
                 sent_at = Some(Instant::now());

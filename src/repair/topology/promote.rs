@@ -32,7 +32,7 @@ pub(crate) async fn run(session: &mut Session, arguments: &Promote) -> Result<()
     let plan = agree(session, &decide).await?;
     let newcomer = match &plan {
         Some(plan) => promote(session, id, &request, plan).await?,
-        // An earlier run, or the step before this one, may have left a hold there.
+        // The node is promoted already. But an earlier run or step may have left a hold on the server at the old primary's address.
         None => {
             let target = arguments.replaces.as_deref().and_then(parse_target);
             target.filter(|target| view.non_members.iter().any(|node| node.target == *target))
@@ -71,7 +71,7 @@ async fn read_request(session: &Session, arguments: &Promote, id: NodeId) -> Res
     Ok(Request { accepts_risk: session.terminal.accepts_risk, ..arguments.to_request(replaces) })
 }
 
-/// The plan as the person reads it, with the holds.
+/// Decides on the promotion, and adds what the announcement must also show: the holds, and the test of the node's disk.
 fn announce(session: &Session, id: NodeId, request: &Request) -> Decision<Promotion> {
     let view = &session.view;
     let mut plan = promote::decide(view, id, request)?;
@@ -102,7 +102,7 @@ fn announce(session: &Session, id: NodeId, request: &Request) -> Decision<Promot
     Ok(plan)
 }
 
-/// Sets the holds, and promotes the node. Returns the server outside the shard that has got a hold.
+/// Sets the holds, and promotes the node. If a new server at the old primary's address has got a hold, returns its address.
 async fn promote(
     session: &mut Session,
     id: NodeId,
@@ -136,7 +136,8 @@ async fn promote(
     let decide = async |session: &Session| {
         Ok(promote::decide(&session.view, id, request).and_then(|mut new| {
             require_votes(&session.view, id, new.terms.method)?;
-            // If a server has taken the address of the primary since the announcement, that is one more reason to go on.
+            // A server may have taken or left the old primary's address since the announcement. The announced threat is kept, so that
+            // this does not count as a changed plan and stop the promotion.
             if new.terms.threat != Some(Threat::Emptied) {
                 new.terms.threat.clone_from(&terms.threat);
             }
@@ -145,7 +146,7 @@ async fn promote(
     };
 
     let attempts = match terms.method {
-        // Each request for a handover pauses the writes.
+        // A handover is requested only once, because each request pauses the writes.
         Method::Handover => Attempts {
             interval: Duration::MAX,
             limit: NODE_WAIT,
@@ -171,7 +172,8 @@ async fn promote(
     result.map(|()| newcomer)
 }
 
-/// A server exits if it cannot write its `nodes.conf` when it is promoted. This command writes that file, and only reports an error.
+/// Tests with `CLUSTER SAVECONFIG` that a server can write its `nodes.conf`. If it cannot, a promotion would make it exit, while this
+/// command only returns an error.
 async fn check_disk(session: &Session, target: &Target) -> Result<()> {
     match session.connect(target).await?.call(&["CLUSTER", "SAVECONFIG"]).await {
         Err(RepairError::ErrorReply { text, .. }) => session.terminal.accept_risk(format!(
@@ -199,7 +201,8 @@ async fn hold_newcomer(session: &mut Session, address: &Address) -> Option<Targe
     None
 }
 
-/// Ends the hold of a node whose promotion has failed, when its last request for a failover has expired.
+/// Ends the hold of a node whose promotion has failed. It first waits until the last `CLUSTER FAILOVER` has expired, and keeps the hold
+/// if the node is elected meanwhile.
 async fn release_replica(session: &mut Session, id: NodeId) -> Result<()> {
     let late = session.wait_for("a late election", 2 * REPEAT, |view| {
         view.member(id).filter(|it| it.is_primary()).map(drop)
@@ -210,8 +213,8 @@ async fn release_replica(session: &mut Session, id: NodeId) -> Result<()> {
     Ok(())
 }
 
-/// Saves and restores what the emptied primary has taken, and ends the holds of the shard. If that node has failed meanwhile, the
-/// hold stays, so that it keeps the keys in its files when it returns.
+/// Runs `rejoin` to save and restore the keys that clients have written to the emptied primary, and ends the holds of the shard. If
+/// that node has failed meanwhile, the hold stays, so that no full sync deletes the keys in its files when it returns.
 async fn merge_keys(session: &mut Session, id: NodeId, emptied: Option<NodeId>) -> Result<()> {
     let view = Arc::clone(&session.view);
     let Some(node) = view.member(id) else { return Ok(()) };

@@ -1,4 +1,4 @@
-//! Reads from a server who it is, and where other nodes reach it.
+//! Reads the identity of a server, and the address at which other nodes reach it.
 
 use std::net::IpAddr;
 
@@ -22,7 +22,8 @@ pub(super) async fn read_server(session: &Session, target: &Target) -> Result<Se
     Ok(Server { target: target.clone(), id: own.id, rows, disconnected, address, bus_port: own.bus_port })
 }
 
-/// The port with or without TLS that a server announces. `CLUSTER NODES` shows only the port for the kind of connection that asks.
+/// Reads the TLS port or the plain port that a server announces from its settings. `CLUSTER NODES` is not enough, because it shows only
+/// the port that matches the client's own kind of connection.
 pub(super) async fn read_port(server: &mut Connection, uses_tls: bool) -> Result<u16> {
     let has_only_tls_port = uses_tls && server.read_setting("port").await?.as_deref() == Some("0");
     let names: &[&str] = if has_only_tls_port {
@@ -52,7 +53,7 @@ async fn find_ip(session: &Session, server: &mut Connection, own: &NodeRow) -> R
     let announced = server.read_setting("cluster-announce-ip").await?.filter(|host| !host.is_empty());
     let mut mapped = session.access.cluster().address_map.iter().filter(|(_, to)| **to == server.target);
     let listed = own.address.as_ref().map(|address| &*address.host).filter(|host| !host.is_empty());
-    // Other hosts cannot call a loopback address.
+    // A loopback address is useless to other hosts, so it is skipped if the node table has a better one.
     let reached = server.target.host().filter(|host| !is_loopback(host) || listed.is_none_or(is_loopback));
     let host = announced.as_deref().or(mapped.next().map(|(from, _)| &*from.host)).or(reached).or(listed);
     let host = host.ok_or_else(|| {
@@ -63,7 +64,7 @@ async fn find_ip(session: &Session, server: &mut Connection, own: &NodeRow) -> R
         return Ok(host.to_owned());
     }
 
-    // The server knows at which of the addresses of the name it was reached.
+    // The host is a name. `laddr` in `CLIENT INFO` is the IP address at which our connection has reached the server.
     let client = server.call_for_text(&["CLIENT", "INFO"]).await?;
     let local = client.split(' ').find_map(|field| field.strip_prefix("laddr=")?.parse::<Address>().ok());
     local.map(|address| address.host.to_string()).ok_or_else(|| server.reject_reply("CLIENT INFO"))

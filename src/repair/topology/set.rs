@@ -46,7 +46,7 @@ pub(crate) async fn run(session: &mut Session, arguments: &Set) -> Result<()> {
     send_to_each(session, &plan.commands).await?;
 
     let new = read_values(session, name, &plan.commands).await?;
-    // A server shows a size in bytes, and a list in full. It shows a switch or a number as it was given.
+    // Only switches and plain numbers are compared with the new value. A server rewrites other values, such as `1mb` to `1048576`.
     let is_plain = |text: &str| {
         ["yes", "no"].contains(&text) || text.parse::<i64>().is_ok_and(|it| it.to_string() == text)
     };

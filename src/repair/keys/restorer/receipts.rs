@@ -12,7 +12,8 @@ use rce_cluster::model::slots::SlotSet;
 use rce_diagnosis::operations::routes::{Route, Routes};
 use rce_diagnosis::operations::server_state::Reliance;
 
-/// How long the end of a restore waits for replicas. It has deleted nothing, so it does not depend on them.
+/// How long the end of a restore waits for the replicas. The wait is short, because a restore deletes nothing, so a replica that lags
+/// only causes a warning.
 const REPLICA_WAIT: Duration = Duration::from_secs(5);
 
 struct Sample {
@@ -25,9 +26,10 @@ struct Sample {
 pub(super) struct Receipts {
     /// The replicas of each primary that has got keys.
     pub(super) replicas: BTreeMap<Target, Replicas>,
-    /// The slots of the keys.
+    /// The slots of all keys that were sent.
     slots: SlotSet,
-    /// One key of each slot.
+    /// One key without an expiry for each slot. If the slot gets another owner, this key shows whether the restored keys are there,
+    /// too.
     samples: BTreeMap<u16, Sample>,
 }
 
@@ -65,7 +67,8 @@ impl Receipts {
         }
         session.check_watched().await?;
 
-        // A poll reads the nodes at different moments, so during a reshard one can show half of a move.
+        // A poll reads the nodes at different moments, so during a reshard a slot can seem unserved in one poll. So this polls again
+        // before it fails.
         let find_obstacle = |routes: &Routes| {
             self.slots.iter().find_map(|slot| match routes.find(slot) {
                 Route::Blocked(reason) => Some(reason.clone()),

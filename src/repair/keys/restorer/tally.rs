@@ -77,7 +77,7 @@ impl Tally {
         self.first_rejection.get_or_insert(description);
     }
 
-    /// The keys with an outcome.
+    /// The number of keys that were restored, existed already, had expired or were skipped. Rejected keys are not included.
     pub(crate) fn count(&self) -> u64 {
         self.restored + self.existing + self.expired + self.skipped
     }
