@@ -40,12 +40,13 @@ fn to_pascal_case(name: &str) -> String {
     words.map(|(first, rest)| first.to_uppercase() + rest).collect()
 }
 
-/// ACL rule for the client name, under which CLIENT LIST shows the exporter's connections. No row of the command table has
-/// it.
+/// The ACL rule that lets the exporter name its connections, so that CLIENT LIST shows them. It is added separately, because the table
+/// of commands has no row for `CLIENT SETNAME`.
 const CLIENT_NAME_RULE: &str = "+client|setname";
 
-/// The ACL SETUSER command for a user with the minimum permissions, for servers that have all commands of `since`. From
-/// Redis 7.0 on, a server rejects the whole command if it contains an unknown subcommand.
+/// Returns the ACL SETUSER command for a user with the minimum permissions. `since` selects the newer commands that the servers have,
+/// as in `ACL_SERVERS`. Other commands are left out, because from Redis 7.0 on a server rejects the whole ACL SETUSER if it names an
+/// unknown subcommand.
 pub fn acl_line(since: &[&str]) -> String {
     format_acl_line(&list_acl_rules(since))
 }
@@ -74,7 +75,7 @@ fn format_acl_line(rules: &[&str]) -> String {
     )
 }
 
-/// Makes the `ACL SETUSER` commands of a text name this user.
+/// Replaces the user name `monitor` with `user` in the `ACL SETUSER` commands of a text.
 pub fn insert_acl_user(text: &str, user: &str) -> String {
     text.replace("ACL SETUSER monitor ", &format!("ACL SETUSER {} ", quote_for_shell(user)))
 }

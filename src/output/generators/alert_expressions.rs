@@ -15,16 +15,16 @@ const CLUSTER_LABELS: &str = "redis_cluster,redis_owner,redis_environment";
 /// The expression of an ordinary alert.
 const IS_DUE: &str = "max by (ALERT_LABELS) (DECISIONSWHILE_INHIBITED) == 1";
 
-/// The expression for the last decision in each series. If a series is gone, it gets a 0 as soon as an exporter reports that the
-/// check has ended in the same cluster. That 0 is inside the subquery, so that the ended alert cannot return. `1*` removes the metric
-/// name from the real samples, because the computed 0 has no name either.
+/// The expression for the last decision in each series, which bridges gaps in the data. A series that is gone changes to 0 as soon as
+/// any exporter reports 0 for the check in the same cluster. That 0 is computed inside the subquery, so that it stays the last value
+/// and the ended alert cannot return. `1*` removes the metric name from the real samples, because the computed 0 has no name either.
 const DECISIONS: &str = "last_over_time(SERIES[40s])
             or last_over_time((1*SERIES or 0*last_over_time(SERIES[WINDOW])
               and on (redis_cluster) ANY_END)[WINDOW:15s])";
 
-/// The expression for a decision 0 that may end the P1 alert of another exporter. The series of the 0 must have existed a minute ago,
-/// because the first polls of an exporter can miss a problem. The delay also makes a P1 end after the alerts that it inhibits, so
-/// none of them is sent alone.
+/// The expression for a 0 that may end a P1 alert whose own exporter is gone. The series with the 0 must have existed a minute ago,
+/// because the first polls of a new exporter can miss a problem. The delay also makes a P1 end after the alerts that it inhibits, so
+/// that none of those is sent when the P1 ends.
 const SETTLED_END: &str = "(SERIES == 0 and SERIES offset 1m)";
 
 /// The expression for the last decisions of a check that neither inhibits nor is inhibited. Such an alert mutes no other alert, so it
@@ -32,8 +32,9 @@ const SETTLED_END: &str = "(SERIES == 0 and SERIES offset 1m)";
 const PLAIN_DECISIONS: &str = "last_over_time(SERIES[40s])
             or last_over_time(max by (ALERT_LABELS) (SERIES)[WINDOW:15s])";
 
-/// Keeps an alert from expiring while an alert of its causes exists, because Alertmanager would then drop its end. On a ruler
-/// without the series `ALERTS`, this part has no effect, and the rest of the rule still works.
+/// The part of an expression that keeps an inhibited alert firing while one of its causes fires, unless an exporter reports its end. If
+/// the alert expired while inhibited, Alertmanager would never send its resolution. On a ruler without the series `ALERTS`, this part
+/// has no effect, and the rest of the rule still works.
 const WHILE_INHIBITED: &str = r#"
             or ALERTS{check="CODE"} and on (redis_cluster) ALERTS{check=~"CAUSES"} unless on (redis_cluster) SERIES == 0"#;
 
@@ -50,8 +51,8 @@ const ALIAS_EXPRESSION: &str = r#"# An exporter that has never seen a shard aliv
             * on (redis_cluster, alias) group_left (redis_shard) topk by (redis_cluster, alias) (1, last_over_time(rediscluster_shard_alias_timestamp_seconds[INHERITED_AGE])
               or label_replace(last_over_time(SERIES[LONGER_WINDOW]), "alias", "$1", "redis_shard", "(.*)")) ^ 0WHILE_INHIBITED) == 1"#;
 
-/// The expression of an alert that shares its page with the alert of another check. Its label `related_check` must last as long
-/// as the alert. Otherwise the alert would begin again without that label.
+/// The expression of an alert that is sent in one notification with the alert of another check. The label `related_check`, which routes
+/// them together, is kept for as long as the alert fires. If it vanished, Prometheus would start a new alert without it.
 const RELATED_EXPRESSION: &str = r#"# The label related_check lets Alertmanager send one page for this alert and that of OTHER_CODE in the same shard.
         expr: |
           (IS_DUE)
@@ -90,12 +91,13 @@ const UNREACHABLE_EXPRESSION: &str = r#"# Not while another exporter reaches the
               unless on (redis_cluster) SERIES == 1
             or last_over_time(rediscluster_up[2m]) == 1 and on (instance) last_over_time(rediscluster_exporter_build_info{version=~"0[.][12][.].*"}[2m]))"#;
 
-/// How long an alert goes on while no exporter reports a decision. Ten minutes cover a restart of the exporter of five minutes, and a
-/// hold of five minutes after it.
+/// How long an alert keeps firing while no exporter reports a decision. Ten minutes allow five for a restart of the exporter, and five
+/// for the hold of the check, which starts again after a restart.
 const BRIDGED_TIME: Duration = Duration::from_secs(600);
 
-/// A restarted exporter waits for the hold of a check again. Holds up to this length are added to the time for which the alert goes
-/// on without a decision. Longer holds would make each evaluation read hours of samples, and only P3 alerts have them.
+/// The longest hold that is added to `BRIDGED_TIME`. A restarted exporter waits for the hold of a check again, so a hold of more than
+/// five minutes extends the time without a decision. Longer holds than this would make each evaluation read hours of samples, and only
+/// P3 alerts have them.
 const LONGEST_BRIDGED_HOLD: Duration = Duration::from_secs(3600);
 
 /// Formats the key `expr` of the rule of a check, with a comment before it if the expression is unusual.

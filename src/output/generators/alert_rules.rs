@@ -67,7 +67,8 @@ pub fn alert_name(check: &Check) -> String {
     format!("RedisCluster{}", super::to_pascal_case(check.code))
 }
 
-/// Formats the annotations of a rule. The first rule that needs shared ones defines them, and adds their name to `anchors`.
+/// Formats the annotations of a rule. The first rule that needs a set of shared annotations defines it as a YAML anchor, and adds the
+/// anchor's name to `anchors`. Later rules refer to it.
 fn format_annotations(check: &Check, anchors: &mut BTreeSet<&str>) -> String {
     let summary = check.summary;
     if check.alerting.needs_all_exporters {
@@ -98,7 +99,8 @@ fn format_rule(check: &Check, annotations: &str) -> String {
     )
 }
 
-/// Formats the condition of a check, which is the first section of its runbook, and its limits, its hold and its metrics.
+/// Formats the YAML comment above the rule of a check: its condition, from the first section of its runbook, and its limits, hold and
+/// metrics.
 fn format_comment(check: &Check) -> String {
     let symptoms = check.runbook.split("\n## ").nth(1).and_then(|section| section.split_once('\n'));
     let defaults = Limits::default().format_values(&Expect::default());

@@ -194,7 +194,8 @@ fn format_inhibit_rules() -> String {
     (text + EXPORTER_INHIBIT_RULES).replace("ENVIRONMENT", ENVIRONMENT)
 }
 
-/// The rules by which a cause inhibits these alerts, with a matcher for the priorities of both sides.
+/// Formats the rules by which the alert of `source` inhibits the alerts of `targets`: in the whole cluster, in its shard or on its
+/// node. `of_source` and `of_targets` are the matchers for the priority of each side.
 fn inhibit_rules(source: &Check, of_source: &str, targets: &[&Check], of_targets: &str) -> String {
     let mut everywhere = Vec::new();
     let mut in_shard = Vec::new();
@@ -216,7 +217,7 @@ fn inhibit_rules(source: &Check, of_source: &str, targets: &[&Check], of_targets
         + &inhibit_rule(source, of_source, &on_node, of_targets, SAME_NODE)
 }
 
-/// One rule, for alerts that have the `equal` labels of the cause; nothing without targets.
+/// Formats one inhibition rule, which applies to alerts that have the same `equal` labels as the source. It is empty without targets.
 fn inhibit_rule(
     source: &Check,
     of_source: &str,

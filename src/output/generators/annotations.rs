@@ -1,12 +1,13 @@
 //! The annotations of the alerts of the checks. They copy the labels of `rediscluster_alert_text`, and link to the exporter.
 //!
-//! The PrometheusRule repeats them for each alert, and `kubectl apply` allows it 256 KiB.
+//! They must stay short: the PrometheusRule repeats them for each alert, and `kubectl apply` limits it to 256 KiB.
 
 use super::format_duration;
 use rce_diagnosis::checks::MAX_INHERITED_AGE;
 
-/// The annotations that all alerts share. A ruler that cannot run queries gets a fixed text. That text recommends no change, because
-/// it depends on the situation whether a change is safe. All parts use `first`, so that they are from the same exporter.
+/// The annotations that all alerts share. If the ruler cannot run queries in templates, the description is a fixed text. That text only
+/// points to the status page, because no repair is safe in every situation. All annotations take the `first` result of their query, so
+/// that they come from the same exporter.
 const SHARED: &str = r#"
             headline: >-
               HEADLINE
@@ -55,7 +56,8 @@ const MATCHERS: &str = "redis_cluster=%q,check=%q,redis_shard=%q,redis_node=%q";
 const VALUES: &str =
     "$labels.redis_cluster $labels.check (or $labels.redis_shard ``) (or $labels.redis_node ``)";
 
-/// The address of an exporter that reports the problem, or else of one that reaches or has monitored the cluster lately.
+/// The template for the URL of an exporter, for links. It prefers one that reports the alert, then one that reaches the cluster, and
+/// then one that has monitored it in the last ten minutes.
 const EXPORTER_URL: &str = "\
 {{ with query (printf `rediscluster_alert{redis_cluster=%[1]q,check=%[2]q} == 1 or rediscluster_up{redis_cluster=%[1]q} == 1
               or last_over_time(rediscluster_up{redis_cluster=%[1]q}[10m])` $labels.redis_cluster $labels.check) }}
@@ -68,7 +70,8 @@ pub(super) const DASHBOARD_PATH: &str = "/d/rediscluster-{{ with $labels.redis_c
 /// The headline of an alert with the label `together`.
 const TOGETHER: &str = "Many clusters are unreachable at once: the exporter's own network may be the cause.";
 
-/// Gives each alert in a file of rules the annotation `dashboard_url`. The address of Grafana has no quotes and no braces.
+/// Gives each alert in a file of rules the annotation `dashboard_url`. `grafana_url` must contain no quotes and no braces, because it
+/// is not escaped.
 pub fn add_dashboard_links(rules: &str, grafana_url: &str) -> String {
     let mut text = String::new();
     for line in rules.split_inclusive('\n') {
@@ -80,13 +83,14 @@ pub fn add_dashboard_links(rules: &str, grafana_url: &str) -> String {
     text
 }
 
-/// Formats the annotations that alerts share. Those whose rules rename the shard have a set of their own.
+/// Formats the annotations that alerts share. With `follows_shard_alias`, they also look for the alert's text under the alias of its
+/// shard.
 pub(super) fn format_shared_annotations(follows_shard_alias: bool) -> String {
     fill_in(HEADLINE, "", "", if follows_shard_alias { OR_BY_ALIAS } else { "" })
 }
 
-/// Formats the annotations of the alert that can have the label `together`. They repeat the shared ones, because strict parsers of
-/// YAML refuse a key that replaces a merged one.
+/// Formats the annotations of the alert for an unreachable cluster, which mention the label `together` if it is set. They are written
+/// out in full instead of merging the shared ones, because strict YAML parsers refuse a key that overrides a merged key.
 pub(super) fn format_unreachable_annotations(summary: &str) -> String {
     const LINE: &str = "\n              ";
     let if_together = |text: &str| [LINE, "{{- if $labels.together }}", text, "{{ end }}"].concat();

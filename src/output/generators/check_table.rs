@@ -41,7 +41,8 @@ impl<'a> ClusterValues<'a> {
     }
 }
 
-/// Formats the value of all clusters, or each value with its clusters: `3 (orders) or 1.5 (chat, sessions)`.
+/// Formats the value of a check's setting. If the clusters differ, each value is followed by its clusters:
+/// `3 (orders) or 1.5 (chat, sessions)`.
 fn format_values(check: &Check, key: &str, clusters: &[ClusterValues<'_>]) -> String {
     let by_value = group_by(clusters, |cluster| cluster.format_value(check, key));
     let mut values = by_value.iter().map(|(value, group)| {
@@ -95,7 +96,8 @@ pub fn write_check_tables(reference: &str, clusters: &[AnalysisSettings]) -> Str
     text
 }
 
-/// Writes the reference with the values of these clusters, and appends those that are not the defaults.
+/// Writes the reference of the alerts with the values of these clusters, and appends a list of the values that differ from the
+/// defaults.
 pub fn insert_configured_values(reference: &str, clusters: &[AnalysisSettings]) -> String {
     let text = write_check_tables(reference, clusters);
     let clusters = Vec::from_iter(clusters.iter().map(ClusterValues::new));

@@ -24,7 +24,8 @@ use queries::DashboardScope;
 
 const GRID_WIDTH: usize = 24;
 
-/// The longest value that is written on one line. One line for each value would be too much for a ConfigMap.
+/// The longest JSON array or object, in bytes, that is written on one line. With one line for every value, the dashboards would be too
+/// large for a ConfigMap.
 const MAX_LINE_LENGTH: usize = 200;
 
 /// The name of each dashboard, and the content of its file.
@@ -72,7 +73,8 @@ fn place_sections(sections: &[Section], scope: DashboardScope) -> Vec<Value> {
     placed
 }
 
-/// Places panels from left to right, and widens those of a line that is not full. Also returns where they end.
+/// Places panels from left to right, starting at the height `y`, and widens the panels of a line that is not full. Returns their JSON,
+/// and the `y` below the last line.
 fn place_panels(
     panels: &[Panel],
     scope: DashboardScope,
@@ -108,7 +110,8 @@ fn share_width(line: &[Panel]) -> Vec<usize> {
     widths
 }
 
-/// Formats JSON with short values on one line, and with titles first. `new_line` has the indentation.
+/// Formats JSON with short arrays and objects on one line, and with the key `title` first. `new_line` is a line break followed by the
+/// current indentation.
 fn format_json(value: &Value, new_line: &str) -> String {
     let line = value.to_string();
     let inner = format!("{new_line} ");

@@ -1,7 +1,8 @@
 //! Generates `alerts/notifications.tmpl`: the templates with which Alertmanager writes an alert for a service.
 //!
-//! They print the annotations that the exporter has written, and use only the functions of Alertmanager 0.25. They repeat their common
-//! lines: a template cannot escape the output of another, and the Prometheus Operator needs each one as a whole in its field.
+//! They print the annotations that the exporter has written, and use only the functions of Alertmanager 0.25. Common lines are repeated
+//! in each template, because a template cannot escape the output of another, and because the Prometheus Operator needs each template
+//! complete in one field.
 
 const FILE_HEADER: &str = "\
 {{/* Notification templates for the alerts of redis-cluster-exporter, for Alertmanager 0.25 and later. `export` renews this file.
@@ -20,8 +21,9 @@ The regular expressions escape the text for each service. */}}
 /// Begins the name of each template.
 pub(super) const PREFIX: &str = "redis_cluster.";
 
-/// Sets `$state` for the alert of a loop: `firing`, `ending` or `resolved`. An alert outlasts its problem, and is then `ending`: it has
-/// a text of the exporter, but no step. The headline of an alert with the label `together` comes from its rule, and proves no such text.
+/// The template lines that set `$state` for the current alert of a loop: `firing`, `ending` or `resolved`. An alert is `ending` if it
+/// still fires after its problem is over. It then has a text from the exporter, but no first step. With the label `together`, the
+/// headline comes from the alert rule, so it does not count as such a text.
 const READ_STATE: &str = r#"{{- $state := .Status }}
   {{- $has_text := or .Annotations.finding (and .Annotations.headline (not .Labels.together)) }}
   {{- if and (eq $state "firing") $has_text (not .Annotations.first_step) }}{{ $state = "ending" }}{{ end }}"#;
@@ -42,11 +44,11 @@ const SELECT_MAIN: &str = r#"{{- $main := index .Alerts 0 }}{{ $main_state := ""
   {{- if gt $rank $main_rank }}{{ $main = . }}{{ $main_state = $state }}{{ $main_rank = $rank }}{{ end }}
 {{- end }}"#;
 
-/// The title of a group. It counts the other alerts that have the state of the main one. Templates cannot add, so a count is the length
-/// of a text.
+/// The template for the title of a group of alerts. It ends with the number of other alerts in the same state as the main one.
+/// Templates have no addition, so they count by appending to a string and taking its length.
 ///
-/// The title of a resolution has only what its alerts have in common, because Alertmanager adds resolved alerts that it has never sent.
-/// Alerts of one shard share a group only if they are one problem.
+/// The title of a resolved group uses only the annotations that all its alerts share, because Alertmanager includes resolved alerts
+/// that it has never sent. If the alerts are all about one shard, they are one problem, so the summary of the main alert is used.
 const TITLE: &str = r#"SELECT_MAIN
 {{- $title := $main.Labels.priority }}{{ $about := $main.Annotations }}
 {{- if eq $main_state "resolved" }}{{ $title = print "Resolved: " $title }}{{ $about = .CommonAnnotations }}{{ end }}
@@ -66,8 +68,8 @@ const TITLE: &str = r#"SELECT_MAIN
 {{- end }}
 {{- with slice $tally 1 }} (and {{ len . }} more){{ end }}"#;
 
-/// The text of a group: its main alert, the other alerts, and the links. The finding of a resolved alert is left out if it still has
-/// a step, because it can be advice.
+/// The template for the text of a group: its main alert, the other alerts, and the links. If a resolved alert still has a first step,
+/// its finding is left out, because it can contain advice that no longer applies.
 const TEXT: &str = r#"SELECT_MAIN
 {{- $about := $main.Annotations }}{{ $text := or $main.Labels.redis_node $main.Labels.instance }}
 {{- if $about.headline }}
@@ -82,9 +84,9 @@ LIST_OTHERS
 {{- $text | reReplaceAll "(?m)^\n| $" "" ESCAPE}}
 LINKS"#;
 
-/// Adds the other alerts to `$text`, those that fire first. Clusters that are unreachable together get one line for each state, with
-/// up to 50 names in all. Other alerts get a line each, unless it would repeat a headline. The headline of an ending alert tells the
-/// end itself.
+/// The template lines that add the other alerts to `$text`, the firing ones first. Clusters that are unreachable together get one line
+/// for each state, with up to 50 names in all. Up to nine other alerts get a line each, unless it would repeat a headline. An ending
+/// alert is not labelled with its state, because its headline already states the end.
 const LIST_OTHERS: &str = r#"{{- $tally := "" }}{{ $previous := "" }}
 {{- range $wanted := stringSlice "firing" "ending" "resolved" }}{{ $clusters := "" }}{{ range $.Alerts }}
   READ_STATE
@@ -114,7 +116,8 @@ const COUNT_ALERTS: &str = r#"{{- $firing := "" }}{{ $ending := "" }}
 {{- len $firing }} firing, {{ with $ending }}{{ len . }} ending, {{ end }}{{ len .Alerts.Resolved }} resolved{{ "\n" }}
 "#;
 
-/// The links of a message, by their annotation. A ruler that cannot query writes them without a host.
+/// The annotation and the text of each link in a message. A link is left out unless it begins with `http`, because a ruler that cannot
+/// run queries writes it without a host.
 const LINKS: [(&str, &str); 3] =
     [("status_url", "Status page"), ("runbook_url", "Runbook"), ("dashboard_url", "Dashboard")];
 
@@ -151,7 +154,7 @@ const TITLES: [(&str, &str); 5] = [
     ("email.subject", ""),
 ];
 
-/// How one service wants its text.
+/// How the text of a notification is formatted for one service.
 struct Format {
     name: &'static str,
     /// What precedes the text.
@@ -175,7 +178,8 @@ const PLAIN: Format = Format {
     link: r#"NAME: URL{{ "\n" }}"#,
 };
 
-/// Whether the title lacks the headline as in [`PLAIN`], or is so long that [`SHORT_TITLE`] may cut the headline.
+/// The template condition under which an Opsgenie title lacks the full headline: as in [`PLAIN`], or because [`SHORT_TITLE`] may cut
+/// it.
 const MAY_BE_CUT: &str = "or (not (or .Alerts.Firing .CommonAnnotations.headline)) \
     (gt (len (print $about.headline $main.Labels.redis_cluster $main.Labels.redis_owner \
     $main.Labels.redis_environment $main.Labels.cluster)) 103)";

@@ -9,7 +9,7 @@ use super::annotations::DASHBOARD_PATH;
 use super::notification_templates::list_templates;
 use super::receivers::{INTEGRATIONS, Integration};
 
-/// The keys that the operator does not just write in camel case.
+/// The Alertmanager keys whose name in the Prometheus Operator is not simply their camel case, each with that name.
 const RENAMED: [(&str, &str); 3] = [
     ("source_matchers", "sourceMatch"),
     ("target_matchers", "targetMatch"),

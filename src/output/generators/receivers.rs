@@ -123,7 +123,8 @@ fn replace_calls(text: &str, start: &str, replace: impl Fn(&str) -> String) -> S
     replaced
 }
 
-/// A service for one priority, or for all that have none of their own. Value of `--receiver`.
+/// One value of `--receiver`: a service for one priority, as in `P1=pagerduty`, or for all priorities that have no service of their
+/// own.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct ReceiverChoice {

@@ -121,7 +121,7 @@ const TEXT_LABELS: [&str; 9] = [
     "worst",
 ];
 
-/// The labels of an alert. The alert rules match the series of both metrics by them.
+/// The labels of `rediscluster_alert` and `rediscluster_alert_planned`. The alert rules join the two metrics by them.
 const ALERT_LABELS: [&str; 5] = ["check", "priority", "severity", "redis_shard", "redis_node"];
 
 /// The labels of an alert, followed by the labels of its cluster by which it is routed.
@@ -137,7 +137,8 @@ fn list_alert_labels(alert: &Alert) -> [(&'static str, &str); 5] {
     std::array::from_fn(|index| (ALERT_LABELS[index], values[index]))
 }
 
-/// Emits one sample for each alert, and one for each alert that has ended under former labels of the cluster.
+/// Emits one sample for each alert. If the cluster's owner or environment has changed, it also emits the alerts that have ended under
+/// the old labels.
 fn emit_alerts(result: &PollResult, emit: &mut EmitSample<'_>) {
     let current = result.alerts.iter().map(|alert| (alert, &result.labels));
     let former = result.former_alerts.iter().map(|former| (&former.alert, &former.labels));

@@ -275,8 +275,8 @@ pub(super) fn if_seen_now(result: &PollResult, value: impl Into<SampleValue>) ->
     (!result.view.node_tables.is_empty()).then(|| value.into())
 }
 
-/// Returns a count of something that any single node can report. A count of 0 is returned only if a majority has replied, which a
-/// check also needs to be clear.
+/// Returns the count of a problem that a single node can report, such as contested slots. A count of 0 is returned only if a majority
+/// has replied, because the silent nodes could be the ones that have the problem.
 fn if_proven(result: &PollResult, count: u64) -> Option<SampleValue> {
     if count == 0 && !result.has_majority {
         return None;

@@ -29,7 +29,7 @@ pub(super) struct ClusterSamples {
     now: Now,
     is_stale: bool,
     cluster_labels: CommonLabels,
-    /// The members that have series, by their index. Empty if the result is stale.
+    /// The members that have series, each with its index in the view and its labels. Empty if the result is stale.
     nodes: Vec<(usize, CommonLabels)>,
     /// The results of [`read_node_value`] by row, then in the order of `nodes`. They are read in advance, node by node: the
     /// exposition is written metric by metric, which would load the INFO of every node into the processor's cache again for each
@@ -67,8 +67,8 @@ impl ClusterSamples {
         Self { result, now, is_stale, cluster_labels, nodes, node_values }
     }
 
-    /// Emits the samples of the metric in this row of the table. A stale result keeps only the counters of its cluster, and the gauges
-    /// by which the alert rules recognise it.
+    /// Emits the samples of the metric in this row of the table. If the result is stale, only cluster-wide metrics are emitted: the
+    /// counters, and the gauges that the alert rules read.
     pub(super) fn emit_metric(
         &self,
         row: usize,
@@ -139,7 +139,7 @@ impl ClusterSamples {
         }
     }
 
-    /// Until a node is known, the configured seeds are exported in its place.
+    /// Emits the samples of the seeds that have failed. They stand in for the nodes as long as no node of the cluster is known.
     fn emit_seeds(&self, metric: &Metric, emit: &mut impl FnMut(&SampleLabels<'_>, SampleValue)) {
         for seed in &self.result.view.failed_seeds {
             super::node::emit_seed(metric.name, seed, &mut |extra, value| {
@@ -150,7 +150,8 @@ impl ClusterSamples {
     }
 }
 
-/// Adds the hash of the labels to the sorted hashes of a node. Returns false if it is among them, or if they are too many.
+/// Adds the hash of `labels` to `emitted`, the sorted hashes of a node's samples. Returns false if the sample is a duplicate, or if the
+/// node has reached its limit of samples.
 fn add_new_labels(emitted: &mut Vec<u64>, labels: &[(&str, &str)]) -> bool {
     if emitted.len() >= MAX_SAMPLES_PER_NODE {
         return false;
@@ -166,7 +167,8 @@ fn add_new_labels(emitted: &mut Vec<u64>, labels: &[(&str, &str)]) -> bool {
 struct NodeSource {
     row: usize,
     source: SampleSource,
-    /// The line of its field, if that is in INFO. Nodes with the same layout share it.
+    /// The line of the source's field in INFO, if it is an INFO field. It is looked up once for all nodes whose INFO has the same
+    /// layout.
     line: Option<usize>,
 }
 

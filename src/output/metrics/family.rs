@@ -28,7 +28,7 @@ pub enum SampleValue {
 }
 
 impl SampleValue {
-    /// Adds the value to a hash. Equal numbers of different variants differ, as their texts do.
+    /// Adds the value to a hash. The variant is hashed, too, because `Uint(1)` and `Float(1.0)` are written differently.
     #[inline]
     pub(super) fn add_to_hash(self, hash: &mut impl Hasher) {
         let (variant, bits) = match self {

@@ -56,7 +56,8 @@ impl SampleLabels<'_> {
 
 impl EncodeLabelSet for SampleLabels<'_> {
     fn encode(&self, encoder: &mut LabelSetEncoder<'_>) -> Result {
-        // In both text formats, the library writes the name of a label unchanged.
+        // The common labels are already formatted, so they are written as if they were the name of one label. That works because the
+        // library writes a label name unchanged in both text formats.
         encoder.encode_label().encode_label_key()?.write_str(&self.common.text)?;
         self.extra.iter().try_for_each(|(name, value)| {
             (*name, limit_label_value(name, value)).encode(encoder.encode_label())

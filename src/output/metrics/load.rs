@@ -6,7 +6,7 @@ use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::cluster_view::Member;
 use rce_trackers::load::{Activity, TimeUse};
 
-/// Number of commands of a node that have a series.
+/// How many of a node's most expensive commands get a series of `node_command_time_ratio`.
 const MAX_COMMANDS: usize = 7;
 
 pub(super) static METRICS: &[Metric] = &[

@@ -1,4 +1,5 @@
-//! Metrics that spare the dashboards any judgement: the verdict, how well the exporter sees, the open problems and the limits in force.
+//! Metrics with ready-made results, so that the dashboards need no logic: the verdict, how much of the cluster the exporter sees, the
+//! open problems and the limits in force.
 
 use super::SampleSource::{Cluster, ClusterBy, KnownNode, KnownNodeBy};
 use super::{EmitSample, Metric, SampleValue};
@@ -15,7 +16,8 @@ const VERDICT_P1_STATE_UNKNOWN: u32 = 5;
 /// The value of `rediscluster_view_rank` if the last poll is too old. Even an exporter that reaches no node ranks higher.
 const RANK_STALE: f64 = -1.0;
 
-/// The value of `rediscluster_view_rank` if all nodes are known to be down. That is more than no knowledge, and less than one reply.
+/// The value of `rediscluster_view_rank` if all nodes are known to be down. Such an exporter ranks above one that knows nothing (0),
+/// and below one that gets a reply (1 or more).
 const RANK_ALL_DOWN: f64 = 0.5;
 
 pub(super) static METRICS: &[Metric] = &[

@@ -205,7 +205,8 @@ fn emit_errors(snapshot: &NodeSnapshot, emit: &mut EmitSample<'_>) {
     }
 }
 
-/// Emits counts by error code. Those that requests can get begin at 0, because `rate()` misses the first value of a series.
+/// Emits counts by error code. The codes that a request can get are emitted even if their count is 0, because `rate()` would miss the
+/// first errors of a series that appears with them.
 pub(super) fn emit_by_error_code(
     counts: impl Iterator<Item = (&'static str, u64)>,
     emit: &mut EmitSample<'_>,

@@ -186,7 +186,8 @@ fn build_node_table() -> Panel {
     let last_info =
         "@node_info or on (redis_node) last_over_time(@node_info[$__range]) and on (redis_node) @node_up";
 
-    // Exporters can report different findings as the most urgent one of a node, for example if one of them has just started.
+    // Exporters can disagree on the most urgent finding of a node, for example if one has just started. So each severity is queried
+    // separately, and `or` takes the worst.
     let most_urgent = Severity::ALL.map(|severity| {
         let findings = format!(
             r#"@node_finding_start_timestamp_seconds{{position="01",severity="{}"}}"#,

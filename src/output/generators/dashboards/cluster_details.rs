@@ -11,9 +11,9 @@ use super::style::*;
 /// earlier minutes. With windows that look back, it would be counted in only one.
 const OBSERVED: &str = "rate(@slots_observed_seconds_total[5m] offset -5m)";
 
-/// The query for the share of slot time that was not served in 30 days. It adds up short windows, because `increase` over 30 days
-/// is wrong for exporters that replace each other. It prefers an exporter that has observed the whole window, because another one
-/// can count the same outage afterwards.
+/// The query for the share of slot time that was not served in 30 days. It adds up short windows, because `increase` over 30 days is
+/// wrong if one exporter has replaced another. In each window it prefers an exporter that has observed the whole window, because an
+/// exporter that has just returned can count the same outage a second time.
 fn measure_unserved_share() -> String {
     let unserved = "sum by (job, instance) (rate(@slots_unserved_seconds_total[5m] offset -5m))";
     let once =

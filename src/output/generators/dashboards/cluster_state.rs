@@ -1,7 +1,7 @@
 //! The queries for the verdict and for the failing commands, which the dashboards of the fleet and of a cluster share.
 //!
-//! Both have codes for words such as "unknown" among their values. A plain `max` would let the code of one exporter hide what another
-//! exporter knows. So each kind of value is aggregated alone, and `or` chooses among the kinds.
+//! Both use some numbers as codes, such as 3 for the verdict "unknown". With a plain `max`, one exporter's "unknown" would hide another
+//! exporter's P2. So codes and real values are aggregated separately, and `or` chooses among them.
 
 use super::queries::*;
 use super::style::VERDICT_UNKNOWN;
@@ -11,7 +11,7 @@ pub(super) fn find_verdict(scope: DashboardScope) -> String {
     choose_verdict(scope, &scope.keep_best("@verdict"))
 }
 
-/// The worst verdict on each cluster since the previous point.
+/// The query for the worst verdict on each cluster since the previous point of the graph.
 pub(super) fn find_worst_verdict(scope: DashboardScope) -> String {
     let verdict = choose_verdict(scope, &scope.keep_best_of_half_minute("@verdict"));
     format!("max_over_time({verdict}{HALF_MINUTES})")
@@ -27,13 +27,14 @@ fn choose_verdict(scope: DashboardScope, verdicts: &str) -> String {
 const FAILING_REQUESTS: &str = r#"@impact_commands_ratio{effect="commands_fail"}"#;
 const FAILING_SLOTS: &str = r#"@impact_slots_ratio{effect="commands_fail"}"#;
 
-/// The values of the style `FAILING`, in the order in which a panel prefers them.
+/// The queries for a panel with the style `FAILING`, in the order in which the panel prefers them.
 pub(super) struct FailingCommands {
     /// The share of the requests that fail, if it is above 0.
     pub(super) requests: String,
     /// The share of the slots that fail, if it is above 0. It comes from the exporters that do not know the share of the requests.
     pub(super) slots: String,
-    /// The code for harm that the shares lack, or else the share 0.
+    /// The code for "delayed" or "at risk" if clients are harmed although no request is known to fail. Otherwise the share of failing
+    /// requests, which is 0 when this query is reached.
     pub(super) harm_or_zero: String,
 }
 

@@ -54,7 +54,8 @@ fn list_annotations(scope: DashboardScope) -> Vec<Value> {
         ("P1 alerts", "red", "{{alertname}}", "", max("alertname, redis_cluster", alerts)),
         ("Failovers", "purple", "Failover", "", max("redis_cluster", events("@failovers_total"))),
     ];
-    // A reshard would cover the graphs of clusters and nodes that have no part in it.
+    // Only the dashboard of a cluster marks topology changes. On the others, the many marks of a reshard would cover the graphs of
+    // clusters and nodes that have no part in it.
     if scope == DashboardScope::Cluster {
         let changes = max("redis_cluster, kind", events("@topology_changes_total"));
         all.push(("Topology changes", "blue", "{{kind}}", "kind", changes));
@@ -102,7 +103,7 @@ fn list_variables(scope: DashboardScope) -> Vec<Value> {
         build_variable(name, label, &format!("label_values(rediscluster_up{{{matchers}}}, {name})"))
     };
     if scope == DashboardScope::Fleet {
-        // Most series have no owner, so these filters narrow the list of clusters.
+        // Most series lack the owner and environment labels. So these variables filter only the list of clusters, and not each query.
         for (name, label) in [("redis_owner", "Owner"), ("redis_environment", "Environment")] {
             variables.push(allow_several(list_values(name, label, &matchers), Some(".*")));
             matchers += &format!(r#", {name}=~"${name}""#);

@@ -3,7 +3,7 @@
 use super::queries::WITH_NAME;
 use super::style::{Style, TEXT, find_check_of_limit, find_color};
 
-/// Panels below a title. The first section of a dashboard has none.
+/// A group of panels below a title. A section with an empty title has no heading row.
 pub(super) struct Section {
     pub(super) title: &'static str,
     pub(super) is_closed: bool,
@@ -157,14 +157,14 @@ impl Panel {
         self.series("{{name}}", format!("({}) {WITH_NAME}", query.as_ref()))
     }
 
-    /// Draws a key of `rediscluster_limit` as a line, and links to the runbook of its check.
+    /// Draws the configured limit `key` as a line, from `rediscluster_limit`, and links to the runbook of the check that uses it.
     pub(super) fn limit(mut self, key: &'static str) -> Self {
         self.description += &format!(" The {} line is `{key}`.", find_color(key));
         self.runbooks.push(find_check_of_limit(key).code);
         self.series_as(Look::Line(find_color(key)), key, format!("min(@limit{{key=\"{key}\"}})"))
     }
 
-    /// Adds a column with a label of any query.
+    /// Adds a table column that shows the values of a label, from whichever query has it.
     pub(super) fn label(
         mut self,
         title: &'static str,

@@ -34,7 +34,7 @@ pub(super) fn build_panel(panel: &Panel, scope: DashboardScope) -> Value {
         .collect();
 
     if panel.queries.iter().any(|query| query.text.contains(HALF_MINUTES)) {
-        // The range of the subquery must not be shorter than its step.
+        // The subquery has a step of 30 s. A shorter interval would make its range shorter than one step, so that it could be empty.
         json["interval"] = "30s".into();
     }
     json
@@ -229,7 +229,7 @@ fn override_column(Column { title, width, style, source }: &Column) -> Value {
     if style.is_judged() || !style.limits.is_empty() {
         options["custom.cellOptions"] = json!({ "type": "color-background", "mode": "basic" });
     } else if style.is_prose {
-        // Grafana 12 has moved the option for wrapping.
+        // Wrapping is set in two places, because Grafana 12 has moved the option.
         options["custom.cellOptions"] = json!({ "type": "auto", "wrapText": true });
         options["custom.wrapText"] = true.into();
         options["custom.inspect"] = true.into();

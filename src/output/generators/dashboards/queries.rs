@@ -1,6 +1,7 @@
-//! The parts that queries are made of. `@name` stands for the metric `rediscluster_name` with the matchers of its dashboard.
+//! The building blocks of the PromQL queries. `@name` stands for the metric `rediscluster_name` with the matchers of its dashboard.
 //!
-//! Two exporters of a cluster must look like one, so `max` or `min` comes before any `sum`. The argument `by` has the labels of a result.
+//! Two exporters of a cluster must not be counted twice, so `max` or `min` comes before any `sum`. The argument `by` lists the labels
+//! to group by. "The previous point" is the previous point of a graph.
 
 use crate::metrics::PREFIX;
 
@@ -55,7 +56,8 @@ impl DashboardScope {
         text
     }
 
-    /// Keeps the series of the exporters that see their cluster best.
+    /// Filters `series` to the exporters with the highest `rediscluster_view_rank` in their cluster, which are those that reach the
+    /// most nodes.
     pub(super) fn keep_best(self, series: &str) -> String {
         self.keep_best_by(series, "@view_rank")
     }
@@ -96,7 +98,7 @@ pub(super) const WITH_NAME: &str = "* on (redis_node) group_left (name) topk by 
 /// Keeps the series of primaries with slots.
 pub(super) const OF_PRIMARIES: &str = " and on (redis_node) @node_slots_owned > 0";
 
-/// Leaves a gap where a counter stands still only because no exporter sees the cluster.
+/// A filter that drops the points at which no exporter sees the cluster. The graph then has a gap instead of a misleading rate of 0.
 pub(super) const IF_SEEN: &str = " and on () max_over_time(@view_rank[$__rate_interval]) > 0";
 
 pub(super) const GOSSIP: &str = r#"@node_bus_messages_sent_total{type!~"publish.*"}"#;
@@ -137,12 +139,14 @@ pub(super) fn dip(by: &str, gauge: &str) -> String {
     min(by, format!("min_over_time({gauge}[$__rate_interval])"))
 }
 
-/// Like [`peak`], for a gauge that is too high in an exporter that misses nodes. All exporters must show the peak at the same time.
+/// Like [`peak`], but a value counts only if all exporters report it in the same half minute. It is for gauges that are too high in an
+/// exporter that cannot reach some nodes.
 pub(super) fn agreed_peak(by: &str, gauge: &str) -> String {
     format!("max_over_time({}{HALF_MINUTES})", min(by, read_half_minute("max", gauge)))
 }
 
-/// Like [`dip`], for a gauge that is too low in an exporter that misses nodes. A blind exporter does not count.
+/// Like [`dip`], but a value counts only if all exporters report it in the same half minute. It is for gauges that are too low in an
+/// exporter that cannot reach some nodes. An exporter that does not see the cluster at all is ignored.
 pub(super) fn agreed_dip(by: &str, gauge: &str) -> String {
     let seen = format!(
         "({}) and on (redis_cluster, instance) min_over_time(@view_rank[1m]) > 0",
@@ -157,8 +161,8 @@ fn read_half_minute(extreme: &str, gauge: &str) -> String {
     format!("{extreme}_over_time({gauge}[30s]) or {gauge}")
 }
 
-/// The rate of the last whole minute, for steady values. The subquery has two points with any scrape interval, and has none for a
-/// node that is gone.
+/// The rate of a counter in the last whole minute, for values without short bursts. It uses a subquery, which has two points whatever
+/// the scrape interval is, and none once a node is gone.
 pub(super) fn rate(by: &str, counter: &str) -> String {
     max(by, read_last_minute(counter))
 }
@@ -190,7 +194,8 @@ fn rate_within(window: &str, by: &str, counter: &str) -> String {
     max(by, format!("rate({counter}[{window}]) or irate({counter}[3m]) and {counter}"))
 }
 
-/// The events since the previous point. Each is at one point, also if two exporters count it at different times.
+/// The increase of an event counter since the previous point. The exporters are merged before the subtraction, so an event is drawn
+/// once even if two exporters count it at different times.
 pub(super) fn count_events(by: &str, counter: &str) -> String {
     let before = format!("{counter} offset $__interval");
     format!("clamp_min({} - {}, 0)", max(by, format!("{counter} and {before}")), max(by, before))

@@ -14,7 +14,7 @@ pub(super) fn start_problem_table(title: &'static str, height: usize) -> Panel {
         .if_empty("No exporter reports a problem. If the tiles above are unknown, problems can go unnoticed.")
 }
 
-/// Completes a panel of the lag: draws the limit of each replica that `limits` selects, and links to the runbooks.
+/// Completes a panel of the replication lag: draws each replica's limit from the query `limits`, and links to the runbooks.
 pub(super) fn finish_lag(panel: Panel, limits: String) -> Panel {
     panel
         .series_as(Look::Line("orange"), "limit of {{redis_node}}", limits)

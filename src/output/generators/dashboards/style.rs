@@ -34,7 +34,7 @@ pub(super) struct Style {
     unit: &'static str,
     decimals: Option<u8>,
     threshold: Option<ColorThreshold>,
-    /// The keys of the limits whose defaults colour a value, ascending.
+    /// The names of the limits whose default values are the colour thresholds, lowest first.
     pub(super) limits: &'static [&'static str],
     states: &'static [State],
     link: &'static str,
@@ -126,7 +126,8 @@ impl Style {
         self.threshold.is_some() || self.states.iter().any(|(.., color)| !color.is_empty())
     }
 
-    /// The options of a field in Grafana. A number in a table is not green, so that the problems stand out.
+    /// Converts the style to Grafana's field options. In a table cell (`is_cell`), a value below the threshold has no colour, so that
+    /// the problems stand out.
     pub(super) fn to_options(self, is_cell: bool) -> Value {
         let neutral = if is_cell { "transparent" } else { "text" };
         let mut steps = match self.threshold {

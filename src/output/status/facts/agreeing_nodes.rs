@@ -15,7 +15,8 @@ pub(in crate::status) struct AgreeingNodes {
     pub(in crate::status) health: Vec<Option<FailureFlag>>,
 }
 
-/// Groups the members that returned a table, the table of most voting primaries first. Differences in epochs are ignored.
+/// Groups the members whose node tables agree, ignoring differences in epochs. The group of the table that most voting primaries report
+/// comes first.
 pub(in crate::status) fn group_agreeing_nodes(view: &ClusterView) -> Vec<AgreeingNodes> {
     let maps = distinct_slot_maps(view);
     let tables = view.node_tables.iter().enumerate().map(|(table, held)| {
@@ -26,8 +27,8 @@ pub(in crate::status) fn group_agreeing_nodes(view: &ClusterView) -> Vec<Agreein
     merge_nodes(tables).map(|((slot_map, health), nodes)| AgreeingNodes { nodes, slot_map, health }).collect()
 }
 
-/// Returns the distinct slot maps, that of most voting primaries first: hash, and indices of the members that have it,
-/// ascending.
+/// Returns the distinct slot maps, each as its hash and the ascending indices of the members that report it. The map of the table that
+/// most voting primaries report comes first.
 pub(in crate::status) fn distinct_slot_maps(view: &ClusterView) -> Vec<(u64, Vec<usize>)> {
     merge_nodes(view.node_tables.iter().map(|held| (held.table.slot_map_hash, &held.reported_by[..])))
         .collect()

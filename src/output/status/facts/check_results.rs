@@ -8,7 +8,7 @@ use rce_cluster::model::time::MonotonicTime;
 use rce_diagnosis::advice::{Causes, LastResort, MarkedStep, Reader};
 use rce_diagnosis::checks::CheckResult;
 
-/// A finding with all that the report shows about it.
+/// A finding with everything that the report shows about it.
 pub(in crate::status) struct ReportedFinding<'a> {
     pub(in crate::status) check_result: &'a CheckResult,
     pub(in crate::status) finding: &'a Finding,

@@ -1,4 +1,4 @@
-//! What faults cost clients: at the top of the page and of the report of `check`, and the key `impact` in JSON.
+//! The impact of faults on clients, as shown at the top of the page and of the report of `check`, and under `impact` in JSON.
 
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::finding::Finding;
@@ -24,7 +24,7 @@ pub(in crate::status) fn format_impact(result: &PollResult) -> Option<String> {
     (!sentences.is_empty()).then(|| sentences.join("; "))
 }
 
-/// The sentence of an impact on the whole cluster. While requests may time out, it states that the share is a lower limit.
+/// Describes an impact on the whole cluster in one sentence. If requests may also time out, it adds that the real share can be higher.
 fn describe_impact(result: &PollResult, impact: &Impact) -> String {
     let is_partial =
         impact.effect == Effect::CommandsFail && impact.commands_ratio().is_some_and(|it| it < 1.0);

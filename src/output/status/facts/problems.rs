@@ -24,7 +24,7 @@ pub(in crate::status) struct Problem<'a> {
     pub(in crate::status) consequences: Vec<&'static str>,
 }
 
-/// A summary that one or more findings have, apart from their node.
+/// The summary text that one or more findings share, if the name of their node is ignored.
 pub(in crate::status) struct Summary<'a> {
     /// The first finding with this summary.
     pub(in crate::status) finding: &'a Finding,
@@ -36,7 +36,8 @@ pub(in crate::status) struct Summary<'a> {
     pub(in crate::status) count: usize,
 }
 
-/// Returns the problems, worst first. If the steps of the worst one must wait for those of another, that other one comes first.
+/// Returns the problems, worst first. If the worst problem must wait for the steps of another problem, that other problem is moved to
+/// the front.
 pub(in crate::status) fn list_problems(result: &PollResult) -> Vec<Problem<'_>> {
     let all = findings_by_severity(result, Reader::Person);
     let (consequences, causes): (Vec<_>, Vec<_>) = all.into_iter().partition(|it| it.is_consequence);
@@ -117,7 +118,8 @@ pub(in crate::status) fn list_summaries<'a>(
     summaries
 }
 
-/// Returns a summary without the first node of its subject, and the label of that node. A shard stands in for missing nodes.
+/// Returns the summary of a finding with the name of its first node removed, and that node's label. So equal findings of different
+/// nodes get equal texts. For a finding without nodes, its shard is used instead.
 fn split_off_node<'a>(finding: &'a Finding, view: &ClusterView) -> (String, &'a str) {
     let subject = &finding.subject;
     let node = subject.nodes.first().or(subject.shard.as_ref()).map_or("", |label| label);

@@ -5,7 +5,7 @@ use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::cluster_view::Member;
 use rce_trackers::load::{CommandTime, Point};
 
-/// Number of commands in a row.
+/// How many of a shard's most expensive commands its row shows.
 const MAX_COMMANDS: usize = 3;
 
 /// The load of a shard that has slots.
@@ -17,7 +17,7 @@ pub(in crate::status) struct ShardRow<'a> {
     pub(in crate::status) host_name: Option<&'a str>,
     /// The figures of the last poll.
     pub(in crate::status) latest: Point,
-    /// One point for each step, oldest first.
+    /// The figures over time, one point for each step of 15 seconds, oldest first.
     pub(in crate::status) points: Vec<Point>,
     /// The commands that take most of the time of the primary, most first.
     pub(in crate::status) commands: &'a [CommandTime],

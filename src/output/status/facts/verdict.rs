@@ -43,8 +43,8 @@ pub fn compute_verdict(result: &PollResult) -> Verdict {
     decide_verdict(result, is_majority_missing(result))
 }
 
-/// Returns the verdict on pasted text. Checks that need more than the text do not count. A finding counts even if the text is
-/// inconclusive, because most texts leave something open.
+/// Returns the verdict on pasted text. Checks that need more than the text do not count. Unlike for a live cluster, a P2 or P3 stays
+/// the verdict even if the text is inconclusive, because most pasted texts are incomplete.
 #[doc(hidden)]
 pub fn compute_paste_verdict(paste: &PasteResult) -> Verdict {
     match decide_verdict(&paste.result, false) {

@@ -79,7 +79,8 @@ fn list_details(key: &WatchedKey) -> Vec<String> {
     details
 }
 
-/// The groups that are furthest behind, and the number of the others.
+/// Returns a line for each of the consumer groups that lag most, and one line that counts the others. `count` is the number of all
+/// groups.
 fn describe_groups(groups: &[ConsumerGroup], count: usize) -> Vec<String> {
     let mut shown = Vec::from_iter(groups);
     shown.sort_by_key(|group| Reverse((group.lag, group.pending)));

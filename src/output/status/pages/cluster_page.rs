@@ -106,7 +106,8 @@ fn render_verdict(
     }
 }
 
-/// Key figures and the time of the poll. They follow the findings, so that the first command is on the first screen of a phone.
+/// Renders the key figures and the time of the poll. The page puts them after the findings, so that the first repair command fits on
+/// the first screen of a phone.
 fn render_overview(result: &PollResult, status: &ClusterStatus<'_>) -> Markup {
     html! {
         section #overview aria-label="Key figures" {

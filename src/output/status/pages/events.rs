@@ -37,7 +37,7 @@ pub(super) fn render_section(result: &PollResult, api: &str, now: Now) -> Markup
     }
 }
 
-/// Returns the newest lines with their times.
+/// Renders the newest lines of the event list, each with its time. A line is a group of equal events, or a whole reshard.
 fn fold_events(
     events: &[&LoggedEvent],
     reshards: &[Reshard],
@@ -55,7 +55,8 @@ fn fold_events(
     lines
 }
 
-/// Returns the events of each line, without those that are a part of a reshard or of a failover.
+/// Groups the events that share a line on the page. Events that are part of a reshard or a failover are left out, because those have a
+/// line of their own.
 pub(super) fn group_events<'a>(
     events: &[&'a LoggedEvent],
     reshards: &[Reshard],
@@ -82,8 +83,8 @@ pub(super) fn render_reshard(reshard: &Reshard) -> Markup {
     html! { span { b { "reshard" } " " bdi { (truncate(&reshard.describe())) } } }
 }
 
-/// Whether two findings of one check began together, or also ended together. The same change of a setting may reach the
-/// exporter in several polls.
+/// Whether two events belong on one line. Findings do if they are of the same check and began, or began and ended, in the same polls.
+/// Equal changes of a setting do even if they were seen in different polls.
 fn is_same_change(one: &LoggedEvent, other: &LoggedEvent) -> bool {
     if let (Event::SettingChanged(ours), Event::SettingChanged(theirs)) = (&one.event, &other.event) {
         return [&ours.setting, &ours.before, &ours.now] == [&theirs.setting, &theirs.before, &theirs.now];

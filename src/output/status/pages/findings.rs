@@ -175,7 +175,8 @@ impl FindingsSection<'_> {
         }
     }
 
-    /// Renders the steps for a finding. They are folded if a finding before it shows those of the same situation.
+    /// Renders the steps for a finding. They are collapsed if an earlier finding of the check already shows the steps for the same
+    /// situation.
     fn render_steps(&self, check_result: &CheckResult, n: usize) -> Markup {
         let findings = check_result.state.findings();
         let finding = &findings[n];

@@ -22,7 +22,7 @@ pub(super) enum Headline<'a> {
 }
 
 impl<'a> Headline<'a> {
-    /// Chooses the headline. `problems` are the findings that no other one explains, worst first.
+    /// Chooses the headline. `problems` are the findings that no other finding explains, worst first.
     pub(super) fn new(result: &PollResult, problems: &[(&'a CheckResult, &'a Finding)]) -> Self {
         let verdict = compute_verdict(result);
         if matches!(verdict, Verdict::Ok | Verdict::Firing(Severity::P3))
@@ -60,7 +60,7 @@ impl<'a> Headline<'a> {
         }
     }
 
-    /// Counts the problems that the headline does not describe. `problems` is the number of all.
+    /// Counts the problems that the headline does not describe. `problems` is the total number of problems.
     pub(super) fn count_others(&self, problems: usize) -> usize {
         problems - usize::from(matches!(self, Self::Finding(_)))
     }

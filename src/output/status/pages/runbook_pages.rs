@@ -122,7 +122,8 @@ fn render_markdown(markdown: &str) -> String {
 /// `https://` are disabled.
 fn resolve_link(link: &str) -> CowStr<'static> {
     let (file, anchor) = link.split_at(link.find('#').unwrap_or(link.len()));
-    // Only the procedures link to their own sections without naming their file, and their steps appear on other pages.
+    // A link without a file, such as `#section`, leads to the page of the procedures. Only that page has such links, and its steps also
+    // appear on other pages.
     let page = if file.is_empty() { Some("procedures") } else { file.strip_suffix(".md") };
     match page {
         Some(page) if page == "procedures" || CHECKS.iter().any(|check| check.code == page) => {

@@ -26,13 +26,13 @@ const MAX_PLAIN_ROWS: usize = 8;
 /// Number of rows that are not folded in a larger cluster.
 const UNFOLDED_ROWS: usize = 5;
 
-/// Number of steps by which the charts grow, until they show all that are kept: five minutes.
+/// The time range of the charts grows by this many steps (five minutes) at a time, until it covers the whole stored history.
 const GROWTH_STEPS: usize = 20;
 
 /// Number of steps that are drawn as one in a folded row, so that the page of a large cluster stays small.
 const FOLDED_RESOLUTION: usize = 4;
 
-/// Failed share from which a shard comes before the busy ones.
+/// The share of failed requests from which a shard counts as failing when the rows are sorted.
 const NOTABLE_FAILED_RATIO: f64 = 0.01;
 
 /// Renders the section; nothing if no shard has slots.
@@ -160,7 +160,7 @@ impl Table<'_> {
     }
 }
 
-/// Renders the value of the last poll, and the peak if that was clearly higher.
+/// Renders the value of the last poll, and the peak of the chart if that is more than 1.5 times as high.
 fn render_value(row: &ShardRow<'_>, figure: Figure) -> Markup {
     let latest = row.latest.get(figure);
     let peak = Point::find_peak(&row.points, figure).filter(|peak| *peak > 1.5 * latest.unwrap_or(0.0));

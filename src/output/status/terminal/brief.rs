@@ -120,7 +120,8 @@ fn add_cluster_list(screen: &mut Screen<'_>, results: &[&PollResult]) {
     screen.add_text("", "--cluster.name NAME shows the shards and the steps of one cluster.");
 }
 
-/// Adds the reshard in progress, or else the open migrations. A problem with a migration has a summary that names it.
+/// Adds the reshard in progress, or else the open migrations. They are left out if `migration_stalled` fires, because its summary names
+/// the migration already.
 fn add_migrations(screen: &mut Screen<'_>, result: &PollResult) {
     if let Some(reshard) = format_running_reshard(result) {
         screen.begin_block();

@@ -31,10 +31,10 @@ use rce_diagnosis::checks::{CheckResult, Note};
 pub(super) const BOLD: &str = "1";
 pub(super) const CYAN: &str = "36";
 
-/// Stands between the parts of the first line.
+/// The separator between the parts of the report's first line.
 pub(super) const PART_GAP: &str = "   ";
 
-/// Follows the steps of a problem that has other steps for its other nodes.
+/// The remark below the steps of a problem whose other nodes need different steps.
 pub(super) const STEPS_OF_FIRST_NODE: &str =
     "These steps are for the first node; --format json has those for each.";
 
@@ -195,7 +195,8 @@ pub(super) fn list_by_reason<'a>(
 /// Maximum number of commands printed for a note: the report on a healthy cluster stays short.
 const MAX_NOTE_COMMANDS: usize = 1;
 
-/// Maximum number of commands of a note about the whole cluster. They all differ.
+/// Maximum number of commands printed for a note about the whole cluster. It is higher, because these commands all differ, while a note
+/// about nodes repeats one command for each node.
 pub(super) const MAX_CLUSTER_NOTE_COMMANDS: usize = 10;
 
 /// Maximum number of watched keys that are listed.
@@ -274,14 +275,15 @@ fn write_findings(
     }
 
     if result.view.is_pasted {
-        // No exporter may be running that serves the runbook.
+        // For pasted text there may be no running exporter to link to, so the path in the repository is printed.
         writeln!(out, "  runbook: docs/runbooks/{code}.md")
     } else {
         writeln!(out, "  runbook: {}/runbooks/{code}", options.exporter_url)
     }
 }
 
-/// Writes one line for each check that has further findings in the group of the `carrier`, which is the finding with the group's summary.
+/// Writes an "also" line for each check with further findings in the same group of failed nodes. `carrier` is the finding that has the
+/// group's summary.
 fn write_parts(out: &mut String, carrier: &Finding, result: &PollResult) -> std::fmt::Result {
     let group = carrier.group.as_ref().map(Arc::as_ptr);
     for CheckResult { check, severity, state, .. } in &result.check_results {

@@ -2,10 +2,10 @@
 
 use pulldown_cmark::{Event, Options, Parser, Tag, TagEnd};
 
-/// Stands for a space at which no line may end, so that code can be copied.
+/// A no-break space. It temporarily replaces the spaces in code, so that no line break splits a command.
 const FIXED_SPACE: &str = "\u{a0}";
 
-/// The cells of a row share a line if they are shorter than this.
+/// The cells of a table row that are shorter than this many bytes share one line.
 const SHORT_CELL: usize = 12;
 
 /// Returns the text without markup. Only code and single words can be longer than `width`.
@@ -50,7 +50,7 @@ pub fn render_plain_text(markdown: &str, width: usize) -> String {
     out.trim_end().replace(FIXED_SPACE, " ") + "\n"
 }
 
-/// The first cell is the title, and each other cell follows the name of its column.
+/// Renders a table row as a paragraph. The first cell is its title, and each other cell is written as `COLUMN: value`.
 fn render_row(head: &[String], cells: &[String], width: usize) -> String {
     let mut short = Vec::new();
     let mut long = String::new();

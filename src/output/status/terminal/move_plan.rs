@@ -9,7 +9,7 @@ use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::formats::{format_bytes, format_seconds};
 use rce_cluster::model::plural::{choose_form, format_count};
 
-/// Stands for a load after the plan that would be a guess.
+/// Printed in place of a node's load after the plan if that load was not measured per slot.
 const UNKNOWN: &str = "?";
 
 /// Returns the plan as text.
@@ -127,7 +127,7 @@ fn format_load(measure: Measure, load: &Load) -> String {
     }
 }
 
-/// Whether the load of a node after the plan is known. It is if none of the node's slots changes.
+/// Whether the load of a node after the plan is known: the measure is available per slot, or none of the node's slots moves.
 fn knows_result(plan: &MovePlan, node: usize, measure: Measure) -> bool {
     let mut moves = plan.batches.iter().flatten();
     !plan.unmeasured.contains(&measure) || moves.all(|it| it.source != node && it.target != node)

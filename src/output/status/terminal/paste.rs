@@ -57,7 +57,7 @@ pub(super) fn list_paste_verdict_parts(paste: &PasteResult, options: &TextOption
     ]
 }
 
-/// One line for each fault, and one with what to do.
+/// Returns one line for each fault that makes a server refuse a pasted `nodes.conf`, and a last line with advice. Empty without faults.
 pub(super) fn list_refusals(paste: &PasteResult) -> Vec<String> {
     let mut list = Vec::from_iter(paste.refusals.iter().map(ToString::to_string));
     if !list.is_empty() {
@@ -83,7 +83,7 @@ fn describe_reply(JudgedReply { lines, kind, node, is_node_known }: &JudgedReply
     format!("{lines}: {} of {unknown}{node}", kind.as_str())
 }
 
-/// One line for each text and reason.
+/// Lists the skipped lines of the pasted text, with one entry for each input file and reason.
 fn list_skipped_lines(paste: &PasteResult) -> Vec<String> {
     let keyed = paste
         .skipped

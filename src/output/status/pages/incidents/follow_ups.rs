@@ -25,13 +25,13 @@ pub(super) fn describe_origin(incident: &Incident, step: &FollowUp, clock: WallC
     format!("{}, {} UTC", step.check, incident.describe_moment(step.at, clock))
 }
 
-/// Renders the steps of a record; nothing if there are none.
+/// Renders the follow-up steps that are due after an incident; nothing if there are none.
 pub(super) fn render_follow_ups(incident: &Incident, now: Now) -> Markup {
     let steps = incident.follow_ups.list_due();
     html! { @if !steps.is_empty() { (render_list(incident, &steps, now)) } }
 }
 
-/// Renders the steps that still help, for the place below the open findings.
+/// Renders the section "Work that may remain" of a cluster's page: the steps of its incidents that are still useful.
 pub(in crate::status::pages) fn render_remaining_steps(status: &ClusterStatus<'_>) -> Markup {
     let lists = status.result.iter().flat_map(|result| &result.remaining_work);
     html! {

@@ -78,8 +78,8 @@ fn write_follow_ups(out: &mut String, incident: &Incident, clock: WallClock) -> 
     Ok(())
 }
 
-/// Keeps a text from becoming markup, unless it begins a line. Many sites turn URLs, mail addresses, `@name` and `#1` into links
-/// even if they are escaped, so a word with one of them becomes code.
+/// Escapes a text for Markdown. The result is safe only in the middle of a line. Many sites turn URLs, mail addresses, `@name` and `#1`
+/// into links even if they are escaped, so a word with one of them is written as code.
 fn escape(text: &str) -> String {
     let text = replace_control_characters(text);
     let words = text.split(' ').map(|word| {

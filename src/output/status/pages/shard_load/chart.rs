@@ -1,4 +1,4 @@
-//! Draws the small charts of a shard as SVG. A step is one unit wide.
+//! Draws the small charts of a shard as SVG. Each time step is one SVG unit wide.
 
 use std::fmt::Write;
 
@@ -21,7 +21,7 @@ pub(super) struct Chart {
 }
 
 impl Chart {
-    /// Creates a chart that draws the highest values of each `resolution` steps.
+    /// Creates a chart that merges every `resolution` steps into one point with their highest values.
     pub(super) fn new(steps: &[Point], resolution: usize) -> Self {
         let merge = |chunk: &[Point]| chunk.iter().copied().fold(Point::default(), Point::merge);
         Self { points: steps.chunks(resolution).map(merge).collect(), resolution }

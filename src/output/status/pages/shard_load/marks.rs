@@ -59,7 +59,8 @@ impl MarkKind {
 struct Mark<'a> {
     at: MonotonicTime,
     kind: MarkKind,
-    /// Whether the charts have the same event earlier. A problem that comes and goes must not displace its cause.
+    /// Whether the same event occurs earlier on the charts. Repetitions rank last, so that a flapping problem does not push its cause
+    /// out of the list.
     is_repeated: bool,
     /// The names of the shards that the event concerns; empty for the whole cluster.
     shards: BTreeSet<&'a str>,
@@ -113,7 +114,7 @@ impl<'a> Marks<'a> {
             marks.push(Mark { at, kind: MarkKind::Change, is_repeated: false, shards, text, letter: 'A' });
         }
 
-        // An event of a shard that has no row would be on no chart.
+        // Shards without slots have no chart, so they are removed from each mark. A mark that has no shard left is drawn on all charts.
         let with_rows =
             BTreeSet::from_iter(shards.iter().filter(|it| !it.slots.is_empty()).map(|it| &*it.name));
         for mark in &mut marks {
@@ -135,8 +136,8 @@ impl<'a> Marks<'a> {
         mark.at.seconds_since(self.start) / STEP_SECONDS as f64
     }
 
-    /// Renders the vertical lines in a chart of a shard. Of the marks in one step, the most important one is drawn. Repetitions are
-    /// short, so that they do not hide the figures.
+    /// Renders the vertical lines of the marks in a shard's chart. If several marks fall into one step, only the most important one is
+    /// drawn. A repeated event gets a short line, so that it does not hide the curve.
     pub(super) fn render_lines(&self, shard: &str) -> Markup {
         let mut paths = BTreeMap::<MarkKind, String>::new();
         let mut drawn_steps = BTreeSet::new();
@@ -195,7 +196,8 @@ fn assign_letters(marks: &mut [Mark<'_>], seconds: f64) {
     }
 }
 
-/// What an event has in common with its repetitions; `None` for events that count each time.
+/// Returns a key that is equal for an event and its repetitions: its kind, its check and its subject. Returns `None` for events that
+/// never count as repetitions.
 fn identify_problem(event: &Event) -> Option<(&'static str, &'static str, String)> {
     match event {
         Event::FindingOpened { check, subject, .. } | Event::FindingClosed { check, subject, .. } => {

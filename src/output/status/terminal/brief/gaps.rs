@@ -1,5 +1,5 @@
-//! The limits of the verdict in the brief report. A check without a result is shown only if it makes the verdict unknown, or if the
-//! user can fix it. The last line counts the others.
+//! The parts of the brief report that show what its verdict could not cover. A check without a result is named only if it makes the
+//! verdict unknown, or if the user can fix the cause. The report's last line counts all checks without a result.
 
 use super::screen::Screen;
 use crate::status::facts::check_results::{not_applicable_checks, unknown_checks};
@@ -79,7 +79,8 @@ pub(super) fn add_notes(screen: &mut Screen<'_>, result: &PollResult) {
     }
 }
 
-/// Adds what pasted text cannot tell, if it may hide a worse problem than it shows.
+/// Adds the list of what pasted text cannot tell. It is shown only if the text is inconclusive and has no P1, because the text may then
+/// hide a worse problem.
 pub(super) fn add_paste_limits(screen: &mut Screen<'_>, paste: &PasteResult) {
     screen.omitted.has_skipped_lines = !paste.skipped.is_empty();
     screen.omitted.checks_without_result = unknown_checks(&paste.result).count();

@@ -79,7 +79,8 @@ fn add_leading_problem(screen: &mut Screen<'_>, result: &PollResult, problem: &P
     }
 }
 
-/// Adds only the commands that test the seeds. The address is more often mistyped than a whole cluster is down.
+/// Adds only the commands that test the seeds, without the further steps. If no seed replies, a mistyped address is more likely than a
+/// whole cluster being down.
 fn add_test_of_seeds(screen: &mut Screen<'_>, reported: &ReportedFinding<'_>) {
     if let Some(test) = reported.steps.first() {
         screen.add_commands(INDENT, &test.step.commands);

@@ -8,7 +8,7 @@ use rce_cluster::model::control_characters::replace_control_characters;
 use rce_cluster::model::plural::format_count;
 use rce_diagnosis::advice::{ShellCommand, is_caution};
 
-/// Units that stay in the line of their number.
+/// The units that a line break must not separate from the number before them.
 const UNITS: [&str; 12] = ["%", "B", "kB", "MB", "GB", "µs", "ms", "s", "min", "h", "d", "UTC"];
 
 /// What the brief report depends on besides the results.
@@ -58,7 +58,7 @@ impl<'a> Screen<'a> {
         self.options.width
     }
 
-    /// Sets the next line apart from those before it.
+    /// Adds an empty line, unless the report is empty or already ends with one.
     pub(super) fn begin_block(&mut self) {
         if self.lines.last().is_some_and(|line| !line.is_empty()) {
             self.lines.push(String::new());
@@ -70,12 +70,13 @@ impl<'a> Screen<'a> {
         self.lines.push(line.trim_end().to_owned());
     }
 
-    /// Adds text from any source, and wraps it. The first line begins with `start`, and the others are indented as far.
+    /// Adds a text, with its control characters replaced, and wraps it. The first line begins with `start`, and the others are indented
+    /// by its width.
     pub(super) fn add_text(&mut self, start: &str, text: &str) {
         self.add_painted(start, &replace_control_characters(text));
     }
 
-    /// Adds a remark from any source. Only its first line begins at the margin.
+    /// Adds a remark, with its control characters replaced. If it is wrapped, the further lines are indented.
     pub(super) fn add_note(&mut self, text: &str) {
         self.add_hanging("", "  ", &replace_control_characters(text));
     }
