@@ -1,9 +1,9 @@
-//! What to do about a finding: the steps that the templates of its check have for its situation, with the hosts, ports and ids of
-//! the cluster. Pages, the command `check`, the JSON API and notifications show the same steps.
+//! Builds the steps that repair a finding: picks the check's templates for the situation of the finding, and fills in the hosts, ports and
+//! ids of the cluster. Pages, the command `check`, the JSON API and notifications show the same steps.
 //!
-//! A finding that is the consequence of another one has no steps, since those of the cause repair both, and two sets of steps
-//! for one shard could contradict each other. While the keys of a shard may exist in one place only, other findings lack the
-//! steps that can delete that copy.
+//! A finding that is the consequence of another finding has no steps, because the steps for the cause repair both, and two sets of steps
+//! for one shard could contradict each other. While the keys of a shard may exist in one place only, the steps of other findings that can
+//! delete that copy are left out.
 
 mod causes;
 mod command_lines;
@@ -40,7 +40,7 @@ pub use {
     templates::AT_THE_END,
 };
 
-/// Returns the steps for a finding, whether another one explains it or not. Their commands are those of the JSON API.
+/// Returns the steps for a finding, even if another finding explains it. The commands are written for programs, as in the JSON API.
 pub fn find_steps(check_result: &CheckResult, finding: &Finding, view: &ClusterView) -> Vec<Step> {
     find_marked_steps(check_result, finding, view).into_iter().map(|marked| marked.step).collect()
 }

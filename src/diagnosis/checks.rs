@@ -53,7 +53,7 @@ pub use results::inhibition::{
 pub use results::notes::notes;
 pub use results::uncounted_harm::find_uncounted_harm;
 
-// The checks for which `paste`, or a group of findings, has code of its own.
+// The checks that other code refers to directly, such as `paste` and the grouping of findings.
 pub use data_loss::orphaned_keys::CHECK as ORPHANED_KEYS;
 pub use failover::replicas_missing::CHECK as REPLICAS_MISSING;
 pub use failover::too_few_primaries::CHECK as TOO_FEW_PRIMARIES;

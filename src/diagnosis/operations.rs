@@ -1,5 +1,5 @@
-//! The operations of `repair`: their arguments, and what they must send or why they refuse. A step holds such an operation, and the
-//! module `repair` carries it out. The decisions depend only on their arguments.
+//! The operations of `repair`: their arguments, and the decisions on which commands to send or why to refuse. The decisions are pure
+//! functions. The module `repair` carries them out.
 
 pub mod arguments;
 pub mod decision;

@@ -1,5 +1,8 @@
-//! Finds out which findings are consequences of others: by the same rule by which Alertmanager inhibits their alerts, by the
-//! cause that a finding names itself, and by its group. Withholds the steps that can delete a copy which another finding guards.
+//! Decides which findings are consequences of other findings. It uses Alertmanager's inhibition rules, the cause that a finding names
+//! itself, and the finding's group.
+//!
+//! A finding *guards* a copy if it reports that a node may have the last copy of some keys. Steps of other findings that can delete a
+//! guarded copy are withheld.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -14,21 +17,21 @@ use rce_cluster::model::finding::{Finding, role};
 use rce_cluster::model::grouping::group_by;
 use rce_cluster::model::time::MonotonicTime;
 
-/// The firing checks of a poll, worst first.
+/// The firing checks of a poll, worst first. Tells which of their findings are root causes, and which steps are safe to show.
 pub struct Causes<'a> {
     view: &'a ClusterView,
     firing: Vec<FiringCheck<'a>>,
-    /// The findings that carry a group.
+    /// The one finding of each group that has the summary and the steps for the whole group, with its check.
     carriers: Vec<(&'a CheckResult, &'a Finding)>,
 }
 
 struct FiringCheck<'a> {
     check_result: &'a CheckResult,
-    /// The shard is empty for findings that concern no single one.
+    /// The findings of the check by shard. Findings that concern no single shard are under the empty name.
     by_shard: BTreeMap<&'a str, Vec<&'a Finding>>,
     /// The shards in which the check guards the last copy of the keys. An empty name stands for all shards.
     guarded_shards: BTreeSet<&'a str>,
-    /// The nodes of these shards that may have that copy.
+    /// The nodes in `guarded_shards` that may have the last copy of the keys.
     guarded_nodes: BTreeSet<NodeId>,
 }
 
@@ -41,7 +44,8 @@ pub struct RootCause<'a> {
 }
 
 impl FiringCheck<'_> {
-    /// Whether this check explains a finding of `effect` in `effect_shard`, and is at least as severe as `effect`.
+    /// Whether this check explains `finding`, which belongs to the check `effect` and to `effect_shard`. A check never explains a more
+    /// severe check.
     fn explains(
         &self,
         effect: &CheckResult,
@@ -78,7 +82,7 @@ impl FiringCheck<'_> {
         self.by_shard.get(effect_shard).is_some_and(|causes| causes.iter().copied().any(fits))
     }
 
-    /// Whether a node of this shard may have the last copy of some keys.
+    /// Whether this check reports that a node of `shard` may have the last copy of some keys.
     fn guards(&self, shard: &str) -> bool {
         self.guarded_shards.contains("") || (!shard.is_empty() && self.guarded_shards.contains(shard))
     }
@@ -139,7 +143,7 @@ impl<'a> Causes<'a> {
         steps.iter().find_map(|step| self.find_guard_of(step, check_result))
     }
 
-    /// Returns the steps for a finding as people read them.
+    /// Returns the steps for a finding with commands for a person. A warning replaces the steps that can delete a guarded copy.
     #[doc(hidden)]
     pub fn find_safe_steps(&self, check_result: &CheckResult, finding: &Finding) -> Vec<MarkedStep> {
         self.find_steps_for(Reader::Person, check_result, finding)
@@ -190,13 +194,13 @@ impl<'a> Causes<'a> {
             .collect()
     }
 
-    /// Returns the way out if the steps of a finding cannot be followed, as people read it.
+    /// Returns the last resort of a finding, which applies if its steps cannot be followed. The commands are written for a person.
     #[doc(hidden)]
     pub fn find_last_resort(&self, check_result: &CheckResult, finding: &Finding) -> Option<LastResort> {
         self.find_last_resort_for(Reader::Person, check_result, finding)
     }
 
-    /// Returns the way out if the steps of a finding cannot be followed.
+    /// Returns the last resort of a finding, which applies if its steps cannot be followed. The commands are written for `reader`.
     #[doc(hidden)]
     pub fn find_last_resort_for(
         &self,
@@ -252,7 +256,7 @@ impl<'a> Causes<'a> {
         all.filter(|(result, finding)| self.find_explanation(result, finding).is_none()).collect()
     }
 
-    /// The positions of the findings of a check: those that no other finding explains, and the others.
+    /// Splits the findings of a check into those that no other finding explains, and the consequences. Returns the indices of both.
     #[doc(hidden)]
     pub fn separate_consequences(&self, check_result: &CheckResult) -> (Vec<usize>, Vec<usize>) {
         let findings = check_result.state.findings();
@@ -340,15 +344,15 @@ impl<'a> Causes<'a> {
     }
 }
 
-/// Whether the steps of a finding are shown even if other checks guard a copy.
+/// Whether all steps of a finding are shown, even if another check reports that a node has the last copy of some keys.
 ///
-/// Steps that restore the votes are always shown, because the steps that protect a copy need these votes. They save each copy
-/// that they endanger. The steps of a group are always shown, too, because they leave guarded shards alone.
+/// Steps that restore the quorum are always shown, because the steps that protect a copy need a quorum, and because they first save each
+/// copy that they endanger. The steps of a group are always shown, too, because they do not touch guarded shards.
 fn is_never_withheld(check_result: &CheckResult, finding: &Finding) -> bool {
     finding.guards_last_copy || finding.carries_group || check_result.check.steps.restores_votes
 }
 
-/// Whether a cause is about certain nodes, and its effect is about others or about none.
+/// Whether `cause` names nodes, while `effect` names no node, or a node that `cause` does not name.
 fn is_on_other_node(cause: &Finding, effect: &Finding) -> bool {
     let causing = &cause.subject.nodes;
     let affected = &effect.subject.nodes;
@@ -372,7 +376,8 @@ fn shard_of<'a>(finding: &'a Finding, view: &'a ClusterView) -> &'a str {
     finding.subject.shard_in(view).unwrap_or_default()
 }
 
-/// The shard of a finding and those of its nodes. Without shard ids, each side of a split brain counts as a shard.
+/// Lists the shard of a finding and the shards of its nodes. These can differ: on servers without shard ids, each side of a split brain
+/// counts as a separate shard.
 fn list_shards<'a>(finding: &'a Finding, view: &'a ClusterView) -> impl Iterator<Item = &'a str> {
     let nodes = finding.subject.nodes.iter().filter_map(|label| view.member_by_label(label));
     nodes.map(|node| &*node.shard).chain([shard_of(finding, view)])

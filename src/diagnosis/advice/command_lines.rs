@@ -23,7 +23,7 @@ const REMARK: &str = "REMARK";
 pub enum Reader {
     /// A person can answer a question and interrupt a command, and may need another way to start the programs.
     Person,
-    /// A program has no terminal, needs a time limit, and makes no choice.
+    /// A program has no terminal, so its commands get `--yes` and a time limit. Commands that need a decision are left out.
     Program,
 }
 
@@ -34,10 +34,11 @@ const CHANGES_CLUSTER: &str = "CLUSTER SETSLOT";
 /// The command that writes the settings and the users into the configuration file.
 pub(super) const REWRITE: &str = "CONFIG REWRITE";
 
-/// A server does not start if two files declare the same user.
+/// The warning for `CONFIG REWRITE`. It also writes the users of included files into the main file, and a server does not start if two
+/// files declare the same user.
 const REWRITE_CAUTION: &str = "Caution: with users in an included file, the next start fails";
 
-/// The most addresses that a command of a plan has as seeds.
+/// The maximum number of `--seed` addresses that are added to a `repair` command so that it finds the cluster after address changes.
 const MAX_SEEDS: usize = 3;
 
 pub(super) struct Command {
@@ -51,7 +52,8 @@ pub(super) struct Command {
 }
 
 impl Command {
-    /// Whether the command can do harm if the cluster is in a state that pasted text does not show.
+    /// Whether the command is an operation of `repair`, or has a caution and is not `CONFIG REWRITE`. Such a command is not shown for
+    /// pasted text, which may not show the state in which it does harm.
     pub(super) fn is_dangerous(&self) -> bool {
         self.is_repair || (is_caution(&self.shell.comment) && self.sends.as_deref() != Some(REWRITE))
     }
@@ -106,7 +108,7 @@ impl CommandWriter<'_> {
         self.join_calls(commands)
     }
 
-    /// Makes one command of the calls that differ only in their nodes and files, and have the same comment.
+    /// Merges `repair` commands into one command with `--each`, if they differ only in their nodes and files and have the same comment.
     fn join_calls(&self, commands: Vec<Command>) -> Vec<Command> {
         let mut batches: Vec<(Command, Vec<Repair>)> = Vec::new();
         for command in commands {
@@ -177,7 +179,8 @@ impl CommandWriter<'_> {
         (line, Some(command))
     }
 
-    /// A command of the exporter that only reads. The word `SEED` stands for the way in which it finds the cluster.
+    /// Writes a read-only command of the exporter, such as `check`. A final `SEED` is replaced by the options for the configuration, or
+    /// else by a seed address with the flags for login and TLS.
     fn write_exporter(&self, arguments: &[&str], index: usize) -> String {
         let (arguments, flag) = match arguments {
             [before @ .., flag @ "--seed", role::SEED] => (before, *flag),
@@ -192,7 +195,7 @@ impl CommandWriter<'_> {
         join([self.start(EXPORTER), self.fill_in(arguments, index), cluster])
     }
 
-    /// Reads the operation of a template, and prints the command from that value.
+    /// Fills in the arguments of a `repair` command and parses them. Returns the command line, and the parsed call if it is valid.
     fn write_repair(&self, arguments: &[&str], index: usize) -> (String, Option<Repair>) {
         let (filled, needs_cluster) = self.fill_in_repair(arguments, index);
         let call = Repair::from_command_line(&filled);
@@ -226,7 +229,7 @@ impl CommandWriter<'_> {
             words.push(Vec::from_iter(nodes.into_iter().map(|(name, _)| name)).join(&separator));
         }
 
-        // Only the Service leads to a pod that is not in the cluster.
+        // A pod that has not joined the cluster can be found only through the Kubernetes Service, so that is added as a seed.
         if arguments.contains(&role::POD) {
             words.push(self.write_lasting_seeds());
         }
@@ -238,14 +241,15 @@ impl CommandWriter<'_> {
         (join(words), needs_cluster)
     }
 
-    /// The flags of `repair` for the user, and for the configuration or TLS.
+    /// Writes the flags that `repair` needs to connect: `--user`, and either the options for the configuration or those for TLS.
     fn write_access(&self) -> String {
         let configuration = self.view.operator.write_configuration_options();
         let cluster = configuration.unwrap_or_else(|| self.tls_flags().trim_start().to_owned());
         join([self.view.operator.write_user_option(), cluster])
     }
 
-    /// The flags with which `repair` finds the cluster after any of its nodes have got new addresses.
+    /// Writes `--seed` flags that still lead to the cluster after nodes have got new addresses: a DNS name if one is known, or else several
+    /// replying nodes. Returns nothing if the configuration file provides the seeds.
     fn write_lasting_seeds(&self) -> String {
         let view = self.view;
         if view.operator.configuration.is_some() {
@@ -263,8 +267,9 @@ impl CommandWriter<'_> {
         join(seeds.iter().map(|seed| format!("--seed {}", self.write_address(seed))))
     }
 
-    /// The nodes that a word such as `REPLICA_ADDRESS` or `REPLICA_LIST` stands for, as `repair` takes them, each with whether it
-    /// replies. `None` for other words. `REPLICA_NAME` is the id of a node that is down, which can return at another address.
+    /// Resolves a placeholder such as `REPLICA_ADDRESS` or `REPLICA_LIST` into node arguments of `repair`, each with whether the node
+    /// replies. Returns `None` for other words. `REPLICA_NAME` gives the id of a node that is down, because that node can return at another
+    /// address.
     fn find_arguments(&self, word: &str, index: usize) -> Option<Vec<(String, bool)>> {
         let list = word.strip_suffix("_LIST");
         let awaited = word.strip_suffix("_NAME");

@@ -10,7 +10,7 @@ pub struct StepEffect {
     pub kind: EffectKind,
     /// The nodes that the step saves, reconnects, rescues or changes, or whose files it restores.
     pub nodes: Vec<NodeId>,
-    /// The primaries whose hold the step sets or ends.
+    /// The primaries on which the step starts or stops holding back full syncs.
     pub holders: Vec<NodeId>,
     /// The name and the value of the setting that the step changes.
     pub setting: Option<(String, String)>,
@@ -25,7 +25,7 @@ pub enum EffectKind {
     Save,
     Hold,
     Reconnect,
-    /// The step ends a hold, with or without a rescue.
+    /// The step allows full syncs again. It may first save the keys of the nodes that wait for one.
     Release,
     Restore,
     Setting,
@@ -35,8 +35,8 @@ pub enum EffectKind {
 }
 
 impl StepEffect {
-    /// Whether the servers show the result of the step. Saves and restores leave no trace on the servers, and a hold that has
-    /// ended looks like no hold.
+    /// Whether the current poll shows that the step has been done. It is always `false` for saves and restores, which leave no trace on the
+    /// servers, and for a release, because a released hold looks the same as a hold that was never set.
     pub fn is_shown(&self, view: &ClusterView) -> bool {
         match (&self.setting, self.kind) {
             (Some((name, value)), _) => {

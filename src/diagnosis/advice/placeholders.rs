@@ -26,10 +26,11 @@ use rce_cluster::shard::find_winner;
 /// The role of a node that replies, whichever it is.
 const ANY: &str = "ANY";
 
-/// The most nodes of a role that the text of a step names, if its commands have all of them.
+/// The maximum number of nodes per role that the text of a step names. The commands of the step still cover all nodes.
 pub(super) const MAX_NAMED_NODES: usize = 3;
 
-/// The endings of the placeholders for a node, such as `HOST` in `REPLICA_HOST`. `PORT` comes after the endings that end with `PORT`.
+/// The endings of the placeholders for a node, such as `HOST` in `REPLICA_HOST`. The first match is used, so `PORT` must come after
+/// `ANNOUNCED_PORT` and `BUS_PORT`.
 const NODE_FIELDS: [&str; 9] =
     ["FILE", "NAME", "ADDRESS", "HOST", "ANNOUNCED_PORT", "BUS_PORT", "PORT", "ID", "IP"];
 
@@ -62,7 +63,8 @@ pub(super) fn find_named_nodes<'a>(text: &str, finding: &Finding, view: &'a Clus
     nodes
 }
 
-/// Fills in a text, except for what it contains as code. Whatever a name contains, it becomes code and no markup.
+/// Replaces the placeholders in the text of a step, except between backquotes. Each value is written as inline code, so that the name of a
+/// node cannot inject Markdown.
 pub(super) fn fill_in_text(template: &str, finding: &Finding, view: &ClusterView) -> String {
     fill_in_short_text(template, finding, view, usize::MAX)
 }
@@ -122,7 +124,8 @@ pub(super) fn count_repetitions(words: &[&str], finding: &Finding, view: &Cluste
     repetitions
 }
 
-/// What the placeholders of one step stand for. A command can be repeated for hundreds of nodes, so each is looked up once.
+/// Caches the values of the placeholders of one step. A command can be repeated for hundreds of nodes, and each placeholder is looked up
+/// only once.
 #[derive(Default)]
 pub(super) struct KnownValues<'a> {
     words: RefCell<BTreeMap<String, Vec<String>>>,
@@ -145,7 +148,7 @@ impl<'a> KnownValues<'a> {
         })
     }
 
-    /// The node that has a role in the repetition with this index.
+    /// Returns the node with `role` for repetition `index` of a command. If the role has fewer nodes, its last node is used again.
     pub(super) fn find_node(
         &self,
         role: &str,
@@ -159,7 +162,8 @@ impl<'a> KnownValues<'a> {
     }
 }
 
-/// Marks the path of a socket in place of a host, and the missing port.
+/// The marker for a node on a Unix socket: `HOST` becomes this prefix followed by the path, and `PORT` becomes the marker alone. Both are
+/// later turned into the option `-s` of `redis-cli`.
 pub(super) const SOCKET: &str = "unix:";
 
 /// Replaces the words of a text for which there is a value.
@@ -188,7 +192,7 @@ pub(super) fn find_values(word: &str, finding: &Finding, view: &ClusterView) -> 
 
     let Some(field) = NODE_FIELDS.into_iter().find(|field| word.ends_with(field)) else { return Vec::new() };
     let role = match word.strip_suffix(field).unwrap_or_default() {
-        // `ID` alone is a part of commands, and the reader fills in the others.
+        // Without a role, these words are not replaced: `ID` is a keyword of Redis commands, and the reader fills in `FILE` and `NAME`.
         "" if matches!(field, "ID" | "FILE" | "NAME") => return Vec::new(),
         "" => role::NODE,
         role => match role.strip_suffix('_') {
@@ -267,7 +271,8 @@ fn read_target(target: &Target, field: &str) -> Option<String> {
 /// Names the file for the keys of a node, such as `keys-1a2b3c4d-7.resp` for epoch 7. The epoch keeps the file apart from the file of an
 /// earlier failover.
 ///
-/// A replica reports the epoch of its primary. So the name has the epoch of the primary that the node will follow.
+/// The name uses the epoch of the primary that the node will follow. The node reports that epoch once it is a replica, so the name stays
+/// the same.
 pub(super) fn name_file(member: &Member, view: &ClusterView) -> String {
     let primary = view.primary_of(member).unwrap_or(member);
     let heir = view.find_successor(primary).or_else(|| find_winner(view, primary));

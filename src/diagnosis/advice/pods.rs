@@ -1,5 +1,5 @@
-//! Adapts steps to nodes in Kubernetes. A pod has no host to log in to, forgets changes of its files, and is started again by its
-//! StatefulSet. The way for each action is in the page of procedures.
+//! Adapts steps to nodes in Kubernetes. A pod has no host to log in to, loses changes to its files, and is restarted by its StatefulSet.
+//! `host_actions` describes how each manual action is done on a pod.
 
 use itertools::Itertools;
 
@@ -23,11 +23,11 @@ const KEEP_POD_STOPPED: &str = "from starting, but only if it does not run. For 
 /// name in DNS, on which other pods may wait.
 const NO_IMAGE: &str = "'*=stopped.invalid/none'";
 
-/// Stands in place of `CONFIG REWRITE` and `ACL SAVE`, if the servers run in pods.
+/// The text of the step that replaces `CONFIG REWRITE` and `ACL SAVE` if the servers run in pods.
 const CHANGE_MANIFEST: &str = "Write the change into the manifest, the Helm values or the resource of the operator. Otherwise it ends \
                                with the pod. Do not use `CONFIG REWRITE`, which can keep a container from starting again.";
 
-/// The most pods that a step names as its place.
+/// The maximum number of pods that a step lists as the place of its manual action.
 const MAX_PODS: usize = 6;
 
 /// Removes the commands whose effect does not last in a pod, and returns whether there were any.
@@ -45,7 +45,8 @@ pub(super) fn change_manifest(steps: &mut Vec<MarkedStep>, operation: usize) {
     steps.push(MarkedStep { action, ..MarkedStep::new(step, operation) });
 }
 
-/// The step that keeps Kubernetes from starting the servers of a role. A person decides whether to run its commands.
+/// Builds the step that keeps Kubernetes from starting the nodes with `role`. Only a person gets its commands, because somebody must first
+/// check that the server does not run.
 pub(super) fn keep_stopped(role: &str, finding: &Finding, view: &ClusterView, reader: Reader) -> Step {
     let mut commands = Vec::new();
     if reader == Reader::Person {

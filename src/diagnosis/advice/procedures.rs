@@ -31,7 +31,7 @@ pub(super) use rivals::describe_ages;
 pub const PROCEDURES_PAGE: &str =
     concat!(include_str!("../../../docs/runbooks/procedures.md"), "\n", include_str!("procedures.steps.md"));
 
-/// The procedures that are called without a step of a runbook, or on which later steps depend.
+/// The names of the procedures that the code refers to: it inserts them itself, or records their effect for later steps.
 pub(super) const SAVE_A_COPY: &str = "save-a-copy";
 const HOLD_BACK_SYNCS: &str = "hold-back-full-syncs";
 const ALLOW_SYNCS: &str = "allow-full-syncs";
@@ -127,7 +127,7 @@ pub fn to_anchor(heading: &str) -> String {
     heading.to_lowercase().replace(' ', "-")
 }
 
-/// What the earlier steps of a list have done.
+/// What the earlier steps of a list will have done when the reader reaches the next step. Later steps are chosen for that state.
 #[derive(Default)]
 pub(super) struct Progress {
     /// The nodes whose keys an earlier step has saved.
@@ -136,7 +136,7 @@ pub(super) struct Progress {
     pub(super) files: Vec<NodeId>,
     /// The nodes whose own files were copied, and that no step has offered to restore yet.
     pub(super) copied: Vec<NodeId>,
-    /// The primaries whose slots are served without them.
+    /// The primaries that an earlier step has given up, so that other nodes serve their slots.
     given_up: BTreeSet<NodeId>,
     /// The primaries that hold back full syncs.
     pub(super) holding: BTreeSet<NodeId>,
@@ -160,7 +160,7 @@ impl Progress {
         self.copied.clear();
     }
 
-    /// Adds what a procedure has done with these roles. `ids` are the nodes of its first argument.
+    /// Records the effect of the procedure `name`, whose steps were filled in with `roles`. `ids` are the nodes of its first argument.
     pub(super) fn record(&mut self, name: &str, ids: &[NodeId], roles: &Finding) {
         match name {
             SAVE_A_COPY => {
@@ -198,8 +198,9 @@ impl Progress {
         }
     }
 
-    /// Returns the primaries that a node may copy when it is back. If the shard of a former primary is not known, as on servers
-    /// without shard ids, it can be any owner that was a replica before.
+    /// Returns the primaries that a node may replicate when it is back, taking earlier promotions into account. If the shard of a former
+    /// primary is not known, as on servers without shard ids, these are all replying owners that were promoted, or else all replying
+    /// owners.
     pub(super) fn find_next_primaries<'a>(&self, node: &'a Member, view: &'a ClusterView) -> Vec<&'a Member> {
         let followed = std::iter::successors(Some(node), |node| view.primary_of(node));
         let mut candidates = followed.take(view.members.len()).filter(|node| node.owns_slots());
@@ -222,14 +223,14 @@ impl Progress {
         votes.has_quorum() || view.voting_primaries().next().is_none()
     }
 
-    /// Whether a node replies, or does after the earlier steps.
+    /// Whether a node runs now, or an earlier step brings it back.
     pub(super) fn is_running(&self, node: &Member, view: &ClusterView) -> bool {
         view.is_running(node) || self.returned.contains(&node.id)
     }
 }
 
 pub(super) struct Call<'a> {
-    /// Placeholders of the caller, and code between backquotes.
+    /// The arguments of the call. Each is a placeholder of the caller, such as `REPLICA`, or a literal value between backquotes.
     pub(super) arguments: &'a [&'a str],
     /// The roles of the caller, which is a runbook or another procedure.
     pub(super) caller: &'a Finding,
@@ -240,13 +241,13 @@ pub(super) struct Call<'a> {
 }
 
 impl<'a> Call<'a> {
-    /// The nodes of an argument; none if it is missing.
+    /// Returns the nodes that the argument at `position` stands for; empty if the call has no such argument.
     pub(super) fn nodes(&self, position: usize) -> Vec<&'a Member> {
         let role = self.arguments.get(position);
         role.map(|role| placeholders::find_nodes(role, self.caller, self.view)).unwrap_or_default()
     }
 
-    /// Gives the nodes of the first argument a role.
+    /// Returns new roles in which the nodes of the first argument have `role`.
     fn name_nodes(&self, role: &'static str) -> Finding {
         Finding::default().with_nodes(role, self.nodes(0))
     }
@@ -258,12 +259,12 @@ impl<'a> Call<'a> {
         nodes
     }
 
-    /// The servers of an argument that are not in the cluster.
+    /// Returns the servers outside the cluster that the argument at `position` stands for.
     fn servers(&self, position: usize) -> &'a [Target] {
         self.arguments.get(position).map_or(&[], |role| placeholders::find_servers(role, self.caller))
     }
 
-    /// The values of an argument that is code, or a word of the caller.
+    /// Returns the values of the argument at `position`: the text between its backquotes, or else the values of that placeholder.
     fn words(&self, position: usize) -> Vec<String> {
         let Some(argument) = self.arguments.get(position) else { return Vec::new() };
         match argument.strip_prefix('`').and_then(|code| code.strip_suffix('`')) {
@@ -272,7 +273,7 @@ impl<'a> Call<'a> {
         }
     }
 
-    /// The primaries that a node may copy, and that run after the earlier steps.
+    /// Returns the primaries that `node` may replicate when it is back, and that run after the earlier steps.
     fn find_running_primaries(&self, node: &'a Member) -> Vec<&'a Member> {
         let mut primaries = self.progress.find_next_primaries(node, self.view);
         primaries.retain(|it| it.id != node.id && self.progress.is_running(it, self.view));

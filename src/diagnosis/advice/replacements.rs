@@ -1,11 +1,11 @@
-//! Replaces what a person cannot do on these servers: on a managed service by the way of the provider, and on servers without
-//! `CONFIG` by a change of their configuration file.
+//! Replaces commands that the servers refuse. On a managed service, the step becomes the provider's instructions. On servers without
+//! `CONFIG`, it becomes a change of the configuration file.
 
 use super::command_lines::Command;
 use super::step::{HostAction, MarkedStep, ShellCommand, Step};
 use rce_cluster::model::cluster_view::ClusterView;
 
-/// What remains of the commands of a step, and the steps that stand in for the others.
+/// The commands of a step that the servers accept, and the steps that replace its refused commands.
 pub(super) struct Replaced {
     pub(super) commands: Vec<ShellCommand>,
     pub(super) steps: Vec<MarkedStep>,

@@ -1,7 +1,8 @@
-//! The runbooks as the exporter serves them: the page for people, and what the templates state without a finding.
+//! Writes the runbook pages that the exporter serves: the text for people, followed by the templates that make sense without a finding.
 //!
-//! Most roles in a template are conditions, and the exporter inserts saves before dangerous steps. So a list of steps is shown only
-//! if it is the same for every finding of its situation. Each situation and procedure keeps its heading, because JSON names them.
+//! Most steps depend on which nodes have a role, and the exporter inserts saves before dangerous steps. So a list of steps is shown only if
+//! it is the same for every finding of its situation. Each situation and procedure keeps its heading, because the JSON API refers to them
+//! by name.
 
 use itertools::Itertools;
 
@@ -11,11 +12,11 @@ use super::templates::{AT_THE_END, Endangered, StepTemplate, find_section};
 use crate::checks::Check;
 use rce_cluster::model::finding::role;
 
-/// The words in capitals that are no placeholders. A text with any other such word is left out.
+/// The words in capitals that are not placeholders. Any other word in capitals counts as a placeholder, so its text is left out.
 const ORDINARY_WORDS: &str = "ACL AOF ASYNC CA CLIENT CLUSTER CONFIG CPU DNS DOCTOR EVALSHA FAIL FLUSH FUNCTION GB GET HTTP INFO IP JSON \
     LINKS LIST LOG MB MEMORY MODULE MTU NAT NODES PFAIL PING PURGE RAM RDB REWRITE SCRIPT SET SLOWLOG TCP TLS TTL TYPE UDP UNPAUSE UPDATE UTC";
 
-/// The roles that read as nouns: `NODE` is "the node".
+/// The roles that the runbook page writes as ordinary nouns: `NODE` becomes "the node".
 const NOUNS: [&str; 7] =
     [role::NODE, role::OWNER, role::PRIMARY, role::REPLICA, role::SOURCE, role::TARGET, role::LOSER];
 
@@ -65,7 +66,8 @@ pub fn write_procedures() -> String {
     page
 }
 
-/// The paragraphs before the steps, each up to its first placeholder. The first sentence below a heading can have nouns.
+/// Returns the paragraphs that precede the steps of a section, each cut before its first sentence with a placeholder. In the first sentence
+/// below a heading, the roles in `NOUNS` are written as nouns instead.
 fn write_description(section: &str, has_heading: bool) -> String {
     let mut text = String::new();
     let paragraphs = section.split("\n\n").map(str::trim);

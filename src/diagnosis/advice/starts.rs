@@ -1,11 +1,11 @@
-//! Ends each step that starts a server with where to look if the server exits, and with the failed starts that polls have shown.
+//! Adds advice to each step that starts a server: where to look if the server exits again, and which failed starts polls have shown.
 
 use super::placeholders::{MAX_NAMED_NODES, find_nodes, find_values, to_code};
 use super::step::MarkedStep;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::finding::{Finding, role};
 
-/// The actions on a host that start a node of the cluster, or that may.
+/// The manual actions that start a node of the cluster, or may start one.
 const STARTS: [&str; 5] = ["start", "resume_or_start", "restart", "start_empty", "start_with_old_volume"];
 
 const PLACES_ON_HOST: &str = "read the end of its log, and look for a kill in `dmesg -T`";

@@ -24,13 +24,13 @@ pub struct ShellCommand {
     pub comment: String,
 }
 
-/// A step, with what the marks in its runbook mean for a finding.
+/// A step with the metadata that follows from the marks in its template, such as `*[must succeed]*`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MarkedStep {
     pub step: Step,
     /// The nodes whose keys or files the step can delete.
     pub endangered: Vec<NodeId>,
-    /// The operations of `repair` from which the commands of the step are printed, also if the reader must choose between them.
+    /// The parsed `repair` calls of the step. They are kept even if the commands are left out because a person must decide on them.
     pub calls: Vec<Repair>,
     /// What the step does to the cluster, as far as later polls must track that.
     pub effect: StepEffect,
@@ -42,7 +42,7 @@ pub struct MarkedStep {
     pub outlasts_finding: bool,
     /// The procedures that the step belongs to, the outermost first.
     pub procedures: Vec<&'static str>,
-    /// The position of the runbook's step from which this step comes. The steps of a procedure are shown or withheld together.
+    /// The index of the runbook step that produced this step. The steps of one procedure share it, so they are shown or withheld together.
     pub(super) operation: usize,
 }
 
@@ -70,7 +70,7 @@ impl MarkedStep {
 /// What is done by hand in a step.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HostAction {
-    /// A name from the table at the end of the page of procedures.
+    /// The name of the action, as in `ACTION_KINDS`, such as `start`.
     pub name: &'static str,
     /// Labels of the nodes that the action is done to.
     pub nodes: Vec<Arc<str>>,

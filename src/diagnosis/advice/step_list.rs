@@ -1,4 +1,5 @@
-//! Builds a list of steps from those of a runbook: inserts the steps of procedures, and those that must precede a dangerous one.
+//! Builds the list of steps for a finding from the templates of a runbook. It expands calls of procedures, and inserts the saves and
+//! warnings that must precede a dangerous step.
 
 use super::command_lines::{Command, CommandWriter, Reader};
 use super::effects::{EffectKind, StepEffect};
@@ -25,10 +26,11 @@ const NONE: &str = "NONE";
 /// The reason for saving a node with the role [`role::UNSAVED`].
 const MAY_HAVE_LAST_COPY: &str = "Some keys may exist only there, and a later step can delete them.";
 
-/// The command that stands for work on a host. A user who may not send `SHUTDOWN` has no access to the host either.
+/// The command that manual work on a host is treated as. If a service refuses `SHUTDOWN`, its users cannot log in to the hosts either, so
+/// the step is replaced like any refused command.
 const STOPS_SERVER: &str = "SHUTDOWN";
 
-/// The steps so far, and what they have done.
+/// A list of steps under construction, with what its steps so far will have done.
 pub(super) struct StepList<'a> {
     finding: &'a Finding,
     view: &'a ClusterView,
@@ -43,7 +45,7 @@ pub(super) struct StepList<'a> {
     last_saving: Option<usize>,
     /// Position in the runbook of the last step that has promoted a replica.
     last_promotion: Option<usize>,
-    /// Whether settings that the list changes only for a while must stay as they are.
+    /// Whether steps that change a setting are left out, because the change is temporary and the servers refuse `CONFIG SET`.
     skips_settings: bool,
     warnings: Warnings,
     has_ended: bool,
@@ -88,9 +90,11 @@ impl<'a> StepList<'a> {
         }
     }
 
-    /// Empties the list, and returns the missing nodes that its steps waited for and that own no slots after those steps.
-    /// If such a node still owns slots, the steps up to the promotion of its replica stay. Returns no nodes on a managed service, whose
-    /// provider replaces them.
+    /// Resets the list so that the last resort can be added, and returns the missing nodes that the last resort must replace. These are the
+    /// nodes that the steps would have brought back, except for slot owners whose replica no step promotes.
+    ///
+    /// If one of these nodes still owns slots, the steps up to the last promotion are kept. On a managed service no nodes are returned,
+    /// because the provider replaces them.
     pub(super) fn start_again_without_missing_nodes(&mut self) -> Vec<&'a Member> {
         let view = self.view;
         let promoted = &self.progress.promoted;
@@ -270,7 +274,8 @@ impl<'a> StepList<'a> {
         self.steps.push(marked);
     }
 
-    /// The commands of a step, followed by its host. `None` if the step has commands, and none of them is needed.
+    /// Writes the commands of a step. For a manual step, it adds an entry whose comment names the host. Returns `None` if the template has
+    /// commands and none of them applies.
     fn write_commands(&self, template: &StepTemplate<'_>, roles: &Finding) -> Option<Vec<Command>> {
         let writer = CommandWriter {
             roles,
@@ -297,8 +302,9 @@ impl<'a> StepList<'a> {
         Some(commands)
     }
 
-    /// Returns the action of a step with its nodes: those that the step names as its hosts, or else in its text. A node with a full
-    /// disk exits when its topology changes, so its disk is repaired before it returns.
+    /// Returns the manual action of a step with its nodes, and records its effect. The nodes are those that the step names as its hosts, or
+    /// else in its text. Before a node is brought back, steps for failing disks are inserted, because a node with a full disk exits when
+    /// the topology changes.
     fn prepare_action(&mut self, name: &'static str, step: &StepTemplate<'_>, roles: &Finding) -> HostAction {
         let mut nodes = placeholders::find_named_nodes(step.host.unwrap_or_default(), roles, self.view);
         if nodes.is_empty() {
@@ -326,7 +332,8 @@ impl<'a> StepList<'a> {
         HostAction { name, nodes: nodes.iter().map(|node| node.label.clone()).collect() }
     }
 
-    /// The nodes whose copy a step can delete. A node that is reconnected may have to copy a primary, so that counts, too.
+    /// Lists the nodes whose keys a step can delete. A step that reconnects nodes endangers the shard of the finding, because a reconnected
+    /// node may get a full sync.
     fn find_endangered(&self, template: &StepTemplate<'_>, roles: &Finding) -> Vec<&'a Member> {
         let view = self.view;
         let shards = match template.endangers {
@@ -351,8 +358,9 @@ impl<'a> StepList<'a> {
         let unsaved = self.finding.nodes_with_role(role::UNSAVED);
         let is_named = matches!(template.endangers, Endangered::Nodes(_));
         let mut nodes = endangered.to_vec();
-        // A step for a whole shard does not touch the nodes that do not reply. A silent owner keeps the keys of its slots when it
-        // returns, but a stopped one can overwrite a file that it has not loaded.
+        // Decides which nodes that do not reply need a save, if the step is for a whole shard. A slot owner needs one only if it has missed
+        // a deletion, or if the step starts it: it can then overwrite a file that it has not loaded. Other nodes need one unless the step
+        // only reconnects nodes.
         let behind = self.finding.nodes_with_role(role::MISSED_DELETION);
         nodes.retain(|node| {
             if is_named || node.is_up() {
@@ -375,8 +383,8 @@ impl<'a> StepList<'a> {
         self.call(SAVE_A_COPY, &[role::UNSAVED], &roles, MAY_HAVE_LAST_COPY);
     }
 
-    /// Whether a step only brings a node back that cannot copy another one: its primary holds back the sync, or stays down. A
-    /// hold is not enough for a stopped node, which can copy another primary, or delete keys when it loads its files.
+    /// Whether a step brings `node` back without a risk to its keys, because its primary holds back full syncs or stays down. A hold is not
+    /// enough for a stopped node, which can replicate another primary, or delete keys when it loads its files.
     fn keeps_keys_on_return(&self, template: &StepTemplate<'_>, node: &'a Member) -> bool {
         if template.action.map(ActionEffect::from_name) != Some(ActionEffect::BringsBack) {
             return false;
@@ -397,7 +405,7 @@ impl<'a> StepList<'a> {
         })
     }
 
-    /// Ends the list with the decision whether to restore its copies, unless the runbook has that decision.
+    /// Appends the step in which a person decides whether to restore the saved copies, unless an earlier step has offered that.
     pub(super) fn offer_restore(&mut self) {
         let Some(operation) = self.last_saving else { return };
         self.operation = operation;
@@ -416,10 +424,10 @@ impl<'a> StepList<'a> {
     }
 }
 
-/// Notes that a step belongs to a procedure. The innermost procedure gives it its effect.
+/// Adds `procedure` to the procedures of a step. The step gets `effect` only if this is its innermost procedure.
 fn mark_step(step: &mut MarkedStep, procedure: &'static str, effect: &StepEffect) {
     if step.procedures.is_empty() && !step.step.commands.is_empty() && effect.kind != EffectKind::Other {
-        // Work by hand concerns other nodes and files than the commands of the same procedure.
+        // A manual step gets only the kind of the effect, because it concerns other nodes and files than the procedure's commands.
         step.effect = match step.action {
             None => effect.clone(),
             Some(_) => StepEffect { kind: effect.kind, ..StepEffect::default() },

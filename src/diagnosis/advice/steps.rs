@@ -18,11 +18,11 @@ use rce_cluster::model::shell_quote::quote_for_shell;
 /// The text of the last resort that replaces missing nodes, for runbooks without a last resort of their own.
 const IF_NODE_STAYS_AWAY: &str = "If GONE never returns, remove it from the cluster and add a new replica.";
 
-/// Stands in place of a resync that must wait.
+/// The text of the step that replaces a `repair resync` which would be refused now.
 const RESYNC_LATER: &str = "Read the alerts again when the other findings are repaired. The replica needs a full sync. Its primary must \
                             first serve clients, and must not hold back full syncs.";
 
-/// Stands in place of the first dangerous step, and of all after it, if the finding is from pasted text.
+/// The text of the step that replaces the first dangerous step, and all later steps, if the finding is from pasted text.
 const CHECK_LIVE: &str = "Check the running cluster to get the next steps";
 const WHY_LIVE: &str = "They depend on facts that pasted text does not show, such as which nodes have the keys now. If no node runs, \
                         follow the runbook.";
@@ -30,7 +30,7 @@ const WHY_LIVE: &str = "They depend on facts that pasted text does not show, suc
 /// The warning not to start a failed primary. A primary that comes back empty makes its replicas delete their keys.
 const START_NOTHING: &str = ", and start no failed primary before that";
 
-/// Returns the steps for a finding with their marks, as JSON has them.
+/// Returns the steps for a finding with their metadata. The commands are written for programs, as in the JSON API.
 pub fn find_marked_steps(
     check_result: &CheckResult,
     finding: &Finding,
@@ -39,7 +39,7 @@ pub fn find_marked_steps(
     build_steps(check_result.check, finding, view, Reader::Program)
 }
 
-/// Returns the way out if the steps cannot be followed, as JSON has it; `None` if the finding has none.
+/// Returns the last resort of a finding, with commands for programs as in the JSON API; `None` if the finding has no last resort.
 pub fn find_last_resort(
     check_result: &CheckResult,
     finding: &Finding,
@@ -126,7 +126,8 @@ pub(super) fn build_last_resort(
     (!list.steps.is_empty()).then_some(LastResort { text, steps: list.steps })
 }
 
-/// The roles for the steps of the group that a finding carries; `None` if it has the steps of its own situation.
+/// If a finding has the steps for its whole group, returns the roles that fill in these steps. Returns `None` if the finding uses the steps
+/// of its own situation.
 fn find_group_roles(finding: &Finding) -> Option<Finding> {
     let group = finding.group.clone().filter(|group| finding.carries_group && !group.roles.is_empty())?;
     Some(Finding {
@@ -145,7 +146,7 @@ fn find_section(check: &Check, situation: &str) -> Section<'static> {
     }
 }
 
-/// The last step for a finding from pasted text.
+/// Builds the last step for a finding from pasted text, which tells the reader to run `check` on the live cluster.
 fn build_live_check_step(finding: &Finding, view: &ClusterView) -> MarkedStep {
     let member = view.members.iter().find(|member| member.is_up() && !member.is_failed);
     let seed = match finding.placeholders.iter().find(|(name, _)| *name == role::SEED) {

@@ -8,25 +8,25 @@ use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::finding::{Finding, role};
 use rce_cluster::shard::{may_hide_keys, would_take_unassigned_slots};
 
-/// Precedes a step of any other check that would end a split brain, in whichever shard.
+/// The warning before a step that reconnects nodes while any shard has a split brain that this list does not handle.
 const SAVE_LOSER_FIRST: &str = "Follow [split_brain](split_brain.md) before the next step. When the nodes reach each other \
                                 again, the losing primary deletes its writes.";
 
-/// Precedes the first step that needs a quorum, while there is none.
+/// The warning before the first step that needs a quorum, while there is none.
 const QUORUM_FIRST: &str = "Follow [quorum_lost](quorum_lost.md) before the next step, which fails while too few primaries reach \
                             each other.";
 
-/// Precedes the first step for which all slots need an owner. The reason follows.
+/// The warning before the first step that needs all slots to have an owner. The reason is appended.
 const SLOTS_FIRST: &str =
     "Follow [slots_uncovered](slots_uncovered.md) for the unassigned slots before the next step.";
 
 /// The warnings that a list of steps may still need. A list has each warning at most once.
 pub(super) struct Warnings {
-    /// Whether a split brain has a loser that the list does not save.
+    /// Whether the split brain warning is still needed: there is a losing primary that this list does not save.
     for_split_brain: bool,
-    /// Whether the list leaves it to another check to bring back the quorum.
+    /// Whether the quorum warning may still be needed, because this list does not restore the quorum itself.
     for_quorum: bool,
-    /// Whether the list leaves unassigned slots to another finding.
+    /// Whether the warning about unassigned slots may still be needed, because this list does not assign them.
     for_slots: bool,
     /// Whether the list has a step of its own for unassigned slots, before it saves a replica or restores keys.
     has_step_for_slots: bool,
@@ -42,7 +42,8 @@ impl Warnings {
         }
     }
 
-    /// Records that the list has ended before any step for unassigned slots. A restore after it needs the warning again.
+    /// Enables the warning about unassigned slots again. This is for a restore that is appended to a list which has ended early, before any
+    /// step could assign the slots.
     pub(super) fn expect_unassigned_slots(&mut self, view: &ClusterView) {
         self.for_slots = !view.coverage.unassigned.is_empty() && !view.is_pasted;
     }
@@ -102,7 +103,7 @@ impl Warnings {
     }
 }
 
-/// Whether slots have two primaries, neither of which the steps for a finding save.
+/// Whether some slots have two primaries, and the steps for `finding` save neither of them.
 fn has_unsaved_loser(finding: &Finding, view: &ClusterView) -> bool {
     let saved = finding.nodes_with_role(role::ENDANGERED).iter().filter_map(|id| view.member(*id));
     !saved.fold(view.coverage.conflicting.clone(), |left, node| left.difference(&node.slots)).is_empty()

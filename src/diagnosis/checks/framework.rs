@@ -1,4 +1,5 @@
-//! What every check is built from: its row, the data of a poll, remembered facts, and parts of findings. It uses no subject.
+//! The building blocks of every check: its row in the table, the data of a poll, facts from earlier polls, and helpers for findings. This
+//! module imports none of the folders that contain checks.
 
 pub(super) mod away_nodes;
 pub(super) mod cache;

@@ -1,4 +1,4 @@
-//! What all subjects give together for one poll: the results of the checks, the notes, and the effect on clients.
+//! Combines all checks into the outcome of one poll: the check results, the notes, and the effect on clients.
 
 pub(super) mod client_failures;
 mod cluster_impact;

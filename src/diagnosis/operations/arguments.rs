@@ -79,7 +79,7 @@ pub enum Operation {
 }
 
 impl Operation {
-    /// The arguments that name nodes of the cluster. The first is the most likely to lead to it.
+    /// Lists the arguments that name nodes, beginning with the node through which the cluster is most likely reachable.
     pub fn list_nodes(&self) -> Vec<&String> {
         match self {
             Self::Save(Save { node, .. })
@@ -101,14 +101,14 @@ impl Operation {
         }
     }
 
-    /// The arguments that name a node which gets commands. The others can be the former address of a dead node.
+    /// Lists the arguments that name a node to which commands are sent. Other arguments may be the former address of a dead node.
     pub fn list_receivers(&self) -> Vec<&String> {
         match self {
             Self::Promote(promote) => vec![&promote.node],
             Self::Assign(assign) => assign.to.iter().collect(),
             Self::Forget(forget) => forget.on.iter().collect(),
             Self::Rejoin(rejoin) => vec![rejoin.primary.as_ref().unwrap_or(&rejoin.node)],
-            // The decision of `meet` judges the other nodes, and `wait` sends nothing.
+            // `meet` checks its other nodes in its own decision, and `wait` sends nothing.
             Self::Meet(meet) => vec![&meet.guide],
             Self::Wait(_) | Self::Restore(_) => Vec::new(),
             _ => self.list_nodes(),
@@ -136,7 +136,7 @@ impl Operation {
             Self::Save(_) | Self::Saved(_) => "DUMP",
             Self::Restore(_) | Self::CutAof(_) => "RESTORE",
             Self::Hold(_) | Self::Release(_) | Self::Rejoin(_) | Self::Set(_) => "CONFIG SET",
-            // A provider offers a handover as a test, which is no way out of an outage.
+            // Providers offer a failover only as a test, which cannot replace a broken primary. So that case counts as another command.
             Self::Promote(promote)
                 if promote.replaces.is_some() || promote.to_request(None).claims_fault() =>
             {

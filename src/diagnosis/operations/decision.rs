@@ -1,10 +1,10 @@
-//! The result of a decision, and what the person reads before anything changes.
+//! The outcome of deciding a `repair` operation: a refusal, or the announcement that the person reads before anything changes.
 
 use std::fmt;
 
 use rce_cluster::model::formats::join_first;
 
-/// Ends each refusal that a person can override.
+/// The sentence at the end of each refusal that a person can override.
 pub const OVERRIDE: &str = "To go on nevertheless, add --accept-risk.";
 
 /// Why an operation does nothing.
@@ -32,11 +32,11 @@ pub struct Announcement {
     pub summary: String,
     /// The commands in their order, each with the nodes that get it.
     pub commands: Vec<(Vec<String>, String)>,
-    /// What holds for every call of the operation, in sentences.
+    /// Sentences that apply to every call of the operation.
     pub notes: Vec<String>,
     /// What this call can lose, computed from the cluster.
     pub cautions: Vec<String>,
-    /// The cautions that the flags of the call do not state. The call is refused for them, unless the person accepts the risk.
+    /// The harms that the flags of the call do not acknowledge. The call is refused because of them, unless it has `--accept-risk`.
     pub risks: Vec<String>,
 }
 
@@ -56,7 +56,7 @@ impl Announcement {
         self
     }
 
-    /// Adds what holds for every call.
+    /// Adds a sentence that applies to every call of the operation.
     #[must_use]
     pub fn note(mut self, text: impl Into<String>) -> Self {
         self.notes.push(text.into());

@@ -1,8 +1,8 @@
 //! A hold: settings with which a primary delays its full syncs, so that a replica that waits for one keeps its keys.
 //!
-//! The delay of a hold has nine digits, and contains the values that the three settings had before. So nothing is stored, and a
-//! second hold cannot take the first for the old value. The digits are 86, one for `repl-diskless-sync`, two for
-//! `repl-diskless-sync-max-replicas`, and four for the old delay.
+//! The delay of a hold has nine digits, which encode the previous values of the three settings. So nothing needs to be stored, and a second
+//! hold cannot mistake the first hold for the old value. The digits are 86, one for `repl-diskless-sync`, two for
+//! `repl-diskless-sync-max-replicas`, and four for the old delay. For example, the defaults `yes`, 0 and 5 give 861000005.
 
 use itertools::Itertools;
 
@@ -89,8 +89,8 @@ impl SyncSettings {
         Self { max_replicas: self.max_replicas.map(|_| old.max_replicas.unwrap_or(0)), ..old }
     }
 
-    /// The commands that change these settings into `wanted`. A server without `repl-diskless-sync-max-replicas` also takes only one
-    /// setting at a time. It gets the delay first, because that has the old values.
+    /// Returns the `CONFIG SET` commands that change these settings into `wanted`. A server before Redis 7.0 accepts only one setting per
+    /// command. The delay is set first, because it encodes the old values.
     pub fn to_commands(self, wanted: Self) -> Vec<Vec<String>> {
         let mut pairs = vec![[DELAY.to_owned(), wanted.delay.to_string()]];
         if self.max_replicas != wanted.max_replicas
@@ -109,7 +109,7 @@ impl SyncSettings {
     }
 }
 
-/// Why a hold on a server would protect nothing: it is not the primary, or will not stay so. `info` is its reply.
+/// Returns why a hold on `target` would protect no keys: the server is a replica, or is about to become one. `info` is its INFO.
 pub fn find_useless_hold(view: &ClusterView, target: &Target, info: &Info) -> Option<String> {
     let member = view.members.iter().find(|member| member.is_up() && member.replies_at() == Some(target));
     let (state, primary) = if info.text("role") == Some("master") {
@@ -131,7 +131,7 @@ pub(super) fn is_linked(view: &ClusterView, replica: &Member) -> bool {
     primary.map_or(replica.is_link_up(), |primary| primary.is_replicated_by(replica))
 }
 
-/// The replicas without a link that follow the server at `primary`, whether or not that is a member.
+/// Lists the replicas whose link is down and that follow the server at `primary`. That server need not be a member of the cluster.
 pub fn find_waiting_replicas<'a>(view: &'a ClusterView, primary: &Target) -> Vec<&'a Member> {
     let follows = |replica: &Member| view.primary_of(replica).and_then(Member::replies_at) == Some(primary);
     let calls = |replica: &Member| replica.called_address().map(Target::Tcp).as_ref() == Some(primary);
@@ -171,7 +171,7 @@ pub fn describe_endangered_replica(view: &ClusterView, primary: &Target) -> Opti
     ))
 }
 
-/// Refuses a release while more replicas wait for a server than the poll shows. `info` is the reply of that server.
+/// Refuses a release if the `info` of the primary lists more replicas waiting for a full sync than the poll has found.
 ///
 /// # Errors
 /// A replica waits whose keys are unknown.

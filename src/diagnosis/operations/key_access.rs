@@ -46,17 +46,17 @@ pub fn find_abandoned_imports(view: &ClusterView, table: &ClusterNodes) -> SlotS
     abandoned
 }
 
-/// The slots that their owners migrate to a node. Their marks on that node belong to the tool that moves them.
+/// Returns the slots that their owners are migrating to `node`. Their importing state on `node` belongs to the migration tool.
 pub fn find_arriving_slots(view: &ClusterView, node: NodeId) -> SlotSet {
     let marks = view.owners().filter_map(Member::cluster_nodes).flat_map(|table| &table.open_slots);
     let arriving = marks.filter(|open| open.direction == SlotDirection::Migrating && open.peer == node);
     SlotSet::from_slots(arriving.map(|open| open.slot))
 }
 
-/// The owner of each of these slots in the table of a node; or the slots without an owner.
+/// Maps each of `slots` to its owner in a node table.
 ///
 /// # Errors
-/// Some slots have no owner.
+/// Returns the slots that have no owner, if there are any.
 pub fn find_owners(table: &ClusterNodes, slots: &SlotSet) -> Result<BTreeMap<u16, NodeId>, SlotSet> {
     let mut owners = BTreeMap::new();
     for row in &table.table.rows {
@@ -74,7 +74,7 @@ pub fn list_databases(info: &Info) -> Vec<u32> {
     info.with_prefix("db").filter_map(|(number, _)| number.parse().ok()).collect()
 }
 
-/// How many bytes of keys may be in flight from a server.
+/// Chooses the bytes of keys to read from a server in one batch: an eighth of its free memory, between 32 KiB and 1 MiB.
 pub fn choose_batch_bytes(info: &Info) -> u64 {
     MemoryUse::from_info(info)
         .and_then(MemoryUse::measure_room)

@@ -3,7 +3,7 @@
 use super::decision::Refusal;
 use rce_cluster::model::service::ServiceFacts;
 
-/// Refuses a command that the servers do not accept from anybody, with the way of the provider.
+/// Refuses a command that the managed service allows to nobody. The refusal has the provider's instructions for that task.
 ///
 /// # Errors
 /// The service refuses the command, given by its first words.

@@ -1,4 +1,4 @@
-//! Finds the nodes that a question is about, by the names that people and scripts have for them.
+//! Selects nodes by the names that people and scripts use: addresses, hosts, ids, pod names and zones.
 
 use itertools::Itertools;
 
@@ -19,7 +19,7 @@ pub struct NodeNames {
 pub struct Selection {
     /// Indices into the members of the view, ascending.
     pub members: Vec<usize>,
-    /// The names without any node: `node 10.0.0.9:6379`, `zone eu-1c`.
+    /// The given names that match no node, such as `node 10.0.0.9:6379` or `zone eu-1c`.
     pub unknown: Vec<String>,
 }
 

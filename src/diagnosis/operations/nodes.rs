@@ -31,7 +31,7 @@ pub fn is_id(name: &str) -> bool {
     (SHORTEST_ID..=40).contains(&name.len()) && name.chars().all(|c| c.is_ascii_hexdigit())
 }
 
-/// Whether a name can only be that of a pod or host. Some of these look like the beginning of an id, such as `db01`.
+/// Whether a name is that of a pod or host, and not an address or an id. Fewer than 8 hex digits count as a host name, as in `db01`.
 pub fn is_host_name(name: &str) -> bool {
     let is_id = is_id(name) && name.len() >= USUAL_ID;
     parse_target(name).is_none() && name.parse::<IpAddr>().is_err() && !is_id
@@ -65,7 +65,7 @@ pub fn find_node<'a>(view: &'a ClusterView, name: &str) -> Result<&'a Member, Re
     }
 }
 
-/// Where to connect to the server with this name. For an address or a pod, that need not be a member.
+/// Finds the address to connect to for a name. If the name is an address or a pod, the server need not be a member of the cluster.
 ///
 /// # Errors
 /// The name is no address and belongs to no member, or the member has no address.

@@ -22,7 +22,7 @@ use rce_cluster::model::slots::{SLOT_COUNT, SlotSet};
 use rce_cluster::model::time::WallTime;
 use rce_cluster::shard::Histories;
 
-/// Where and when keys were saved. A file has it as JSON, and a reader ignores the fields that it does not know.
+/// Where and when keys were saved. It is stored as JSON in the file of the keys, and unknown fields are ignored when it is read.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Origin {
@@ -57,7 +57,8 @@ impl Origin {
         cluster: Option<&str>,
         now: WallTime,
     ) -> Self {
-        // A server that has lost its `nodes.conf` is alone, and claims only the slots of its keys.
+        // A server without peers counts as a cluster only if it owns all slots. One that has lost its `nodes.conf` is alone too, but claims
+        // only the slots of its keys.
         let is_cluster =
             |table: &&ClusterNodes| has_peers(table) || count_own_slots(table) == u32::from(SLOT_COUNT);
         let rows = table.filter(is_cluster).into_iter().flat_map(|table| &table.table.rows);
@@ -76,7 +77,7 @@ impl Origin {
         }
     }
 
-    /// The origin of a file that only states that no keys of a node were saved.
+    /// Creates the origin for an empty file, which records that no keys of the node were saved.
     pub fn without_keys(server: String, node: Option<NodeId>, now: WallTime) -> Self {
         let node = node.map(|id| id.to_string()).unwrap_or_default();
         Self { server, saved_at_ms: now.0 / 1000, node, ..Self::default() }
@@ -100,7 +101,7 @@ impl Origin {
         self
     }
 
-    /// The slots of the saved shard, as far as the file states them. The only node of a cluster had all.
+    /// Returns the slots of the saved shard, as far as the file records them. For a cluster of one node, these are all slots.
     pub fn list_slots(&self) -> SlotSet {
         if self.nodes.len() == 1 {
             return SlotSet::all();
@@ -112,8 +113,8 @@ impl Origin {
         WallTime(self.saved_at_ms.saturating_mul(1000))
     }
 
-    /// Whether a server has all writes that the saved node had. Otherwise the server has restarted or copied another server
-    /// since.
+    /// Whether the server with this `info` has all writes that the saved node had, by its replication id and offset. It does not after a
+    /// restart, or after a full sync from another server.
     pub(crate) fn is_in_history_of(&self, info: &Info) -> bool {
         Histories::from_info(info).measure_missing(&self.replid, self.offset) == Some(0)
     }

@@ -13,8 +13,8 @@ use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::shard::{find_key_shortage, is_better_copy, rank_replicas};
 
-/// The servers whose hold can concern this node: those of its shard, and the one that it copies, which may be in another shard or
-/// in no cluster.
+/// Lists the servers that may hold back a full sync for `node`: the replying nodes of its shard, and the server that it replicates, which
+/// may be in another shard or in no cluster.
 pub fn list_possible_holders(view: &ClusterView, node: &Member) -> BTreeSet<Target> {
     let own_primary = node.own_row().and_then(|row| view.member(row.primary?));
     let related = Vec::from_iter([Some(node), view.primary_of(node), own_primary].into_iter().flatten());
@@ -78,7 +78,7 @@ pub fn find_primary_with_all_writes(view: &ClusterView, id: NodeId) -> Option<&M
     if primary.has_history_of(node) && !has_lost_keys { Some(primary) } else { None }
 }
 
-/// Whether each replica without a link has asked its holder for a full sync. Until then it may still get a partial one.
+/// Whether each waiting replica has requested a full sync from its server among `holders`. Until then it may still get a partial sync.
 pub fn have_requested_full_syncs(view: &ClusterView, holders: &[Target]) -> bool {
     view.members.iter().all(|member| {
         let Some(holder) = member.replies_at().filter(|target| member.is_up() && holders.contains(target))
@@ -91,12 +91,13 @@ pub fn have_requested_full_syncs(view: &ClusterView, holders: &[Target]) -> bool
     })
 }
 
-/// Whether a holder refuses writes until its replicas are linked, so that it must be released before keys can be restored.
+/// Whether any of `holders` has `min-replicas-to-write`. It refuses writes until its replicas are linked, so its hold must be released
+/// before keys can be restored.
 pub fn needs_replicas_to_write(view: &ClusterView, holders: &[Target]) -> bool {
     view.snapshots().any(|node| holders.contains(&node.target) && node.required_replicas().is_some())
 }
 
-/// How a node takes part in the cluster, as the end of a sentence; `None` unless it is a linked replica or serves its slots.
+/// Writes a sentence that confirms that a node is a linked replica, or a primary that serves its slots. Returns `None` if it is neither.
 pub fn describe_membership(view: &ClusterView, id: NodeId) -> Option<String> {
     let node = view.member(id).filter(|node| node.is_up() && !node.is_loading())?;
     if is_linked(view, node) {

@@ -6,10 +6,11 @@ use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::shard::{KeyShortage, find_key_shortage};
 
-/// Where the node replies, if it is not the old process, has all data, and is connected to its peers.
+/// Checks that the node `name` is back after a restart, and returns its address. The node must have another run id than `old_process`, have
+/// all its data, and be connected to its peers.
 ///
 /// # Errors
-/// What is still missing.
+/// Returns the reason why the node is not back yet.
 pub fn find_restarted(
     view: &ClusterView,
     name: &str,

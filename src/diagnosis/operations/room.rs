@@ -1,5 +1,5 @@
-//! Decides how many keys a server can take. The size of a `DUMP` does not show that: a value is compressed there, and its structures
-//! are flat. So keys go in parts that certainly fit, and the server reports its memory after each part.
+//! Decides how many keys fit into the memory of a server. The size of a `DUMP` does not show the memory of a key, because the value is
+//! compressed and serialised. So keys are sent in batches that certainly fit, and the server's memory is read again after each batch.
 
 use std::fmt::Display;
 
@@ -8,10 +8,10 @@ use rce_cluster::model::formats::{format_bytes, format_keys};
 use rce_cluster::model::info::Info;
 use rce_cluster::shard::MemoryUse;
 
-/// The most memory that a byte of a `DUMP` takes: LZF compresses by less than this factor.
+/// The maximum bytes of memory that one byte of a `DUMP` takes after `RESTORE`. LZF compresses by less than this factor.
 pub const MAX_GROWTH: u64 = 100;
 
-/// The least memory that a byte of a `DUMP` takes while it arrives: the buffer of the connection can have twice its size.
+/// The minimum bytes of memory that one byte of a `DUMP` takes during `RESTORE`: one for the value, and two for the query buffer.
 pub const MIN_GROWTH: u64 = 3;
 
 /// Bytes of memory that a key needs in addition to its name and its value, at most.

@@ -46,7 +46,7 @@ impl Routes {
             }
         }
 
-        // The keys would be lost if they went to the primary that loses the slot.
+        // Slots with two primaries are blocked, because the keys would be lost if they went to the primary that loses the slot.
         this.add(
             view.coverage.conflicting.iter(),
             Route::Blocked("two primaries claim the slot of a key".to_owned()),
@@ -97,7 +97,7 @@ pub fn list_owners_awaiting_coverage(view: &ClusterView) -> Vec<Target> {
     view.owners().filter(is_stopped).filter_map(Member::replies_at).cloned().collect()
 }
 
-/// Where a primary takes writes, or why it takes none.
+/// Returns the address of a primary that accepts writes now, or else the reason why it does not.
 fn find_serving_target(primary: &Member) -> Result<Target, String> {
     let target = match primary.replies_at() {
         Some(target) if primary.is_up() && !primary.is_loading() => target,

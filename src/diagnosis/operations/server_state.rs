@@ -1,20 +1,20 @@
-//! What a server must keep while an operation runs, so that its earlier replies still hold at the end.
+//! Detects changes on a server that invalidate a running operation: a restart, a change of role, a flush or a loss of keys.
 
 use rce_cluster::model::cluster_view::Member;
 use rce_cluster::model::formats::format_keys;
 use rce_cluster::model::info::{Info, sub_value, sum_databases};
 use rce_cluster::shard::{FLUSHES, is_loss};
 
-/// What an operation relies on, in addition to the process of the server.
+/// What must stay unchanged on a server while an operation runs. A restart always counts as a change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reliance {
-    /// The operation relies only on the process, which must not restart.
+    /// Only a restart counts as a change.
     Process,
-    /// The operation relies on the dataset of the server, and changes its role.
+    /// The server must keep its dataset. Its role may change, because the operation changes it.
     Keys,
-    /// The operation relies on the role of the server, and on nobody flushing it. The operation takes keys away from the server.
+    /// The server must keep its role, and must not be flushed. It may lose keys, because the operation takes keys away.
     Role,
-    /// The operation relies on both the role and the dataset of the server.
+    /// The server must keep both its role and its dataset.
     RoleAndKeys,
 }
 
@@ -38,7 +38,7 @@ impl ServerState {
         Self { info, flushes }
     }
 
-    /// A member as a poll has seen it; `None` if it has not replied.
+    /// Creates the state from a member's replies in a poll; `None` if the member has not replied.
     pub fn from_member(member: &Member) -> Option<Self> {
         let is_counted = member.snapshot.as_ref()?.command_counts.is_some();
         let flushes = is_counted.then(|| member.count_calls(&FLUSHES));
@@ -70,7 +70,7 @@ impl ServerState {
             if differs("role") {
                 return Some(format!("has become a {}", if is_primary { "primary" } else { "replica" }));
             }
-            // A primary takes a new replication id when its first replica connects.
+            // Only replicas are checked, because a primary also takes a new replication id when its first replica connects.
             if !is_primary && (differs("master_replid") || differs("loading")) {
                 return Some("has begun to copy another server".to_owned());
             }

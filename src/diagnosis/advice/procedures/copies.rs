@@ -43,8 +43,8 @@ pub(super) fn save_copy(call: &Call<'_>) -> Finding {
         .with_nodes(role::EMPTIED, emptied)
 }
 
-/// Whether a running node may have keys that it lets no client read. A replica gives out only the keys in the slots of its
-/// primary, and a primary gives out none in slots without an owner.
+/// Whether a running node may have keys that clients cannot read, so that `repair save` would miss them. A replica serves only the keys in
+/// the slots of its primary, and a primary serves no keys in slots without an owner.
 fn may_withhold_keys(node: &Member, view: &ClusterView) -> bool {
     if node.is_primary()
         && let Some(reply) = node.cluster_nodes()
@@ -61,8 +61,8 @@ pub(super) fn save_on_host(call: &Call<'_>) -> Finding {
     call.name_nodes("AWAY").with_nodes(role::SILENT, call.nodes_that_are(&[Silent]))
 }
 
-/// Assigns the roles for restoring keys. The first argument has the primaries that would get the keys. The second argument has
-/// the nodes that another list has saved.
+/// Assigns the roles for restoring keys. The first argument has the primaries that would get the keys. The second argument has the nodes
+/// that were saved by another list of steps.
 ///
 /// A call without a second argument means that the primaries lack their data, so a backup can be a source, too.
 pub(super) fn restore(call: &Call<'_>) -> Finding {
@@ -73,12 +73,13 @@ pub(super) fn restore(call: &Call<'_>) -> Finding {
     let mut filed = list_offered(call, &progress.files);
     filed.extend(call.nodes(1));
 
-    // Keys in memory are newer than the files of the same node, unless it has lost the keys.
+    // If a node has both a file from `repair save` and a copy of its own files, only the first is offered, because it is newer. A node that
+    // has lost keys is the exception.
     let mut copied = list_offered(call, &progress.copied);
     copied.retain(|node| !serves_its_files(call, node));
     copied.retain(|node| call.has_role(node, role::LOST_KEYS) || filed.iter().all(|it| it.id != node.id));
 
-    // The copies in the list of a group can belong to other shards.
+    // The steps of a group cover several shards, so a saved copy may belong to another shard, and a backup is offered anyway.
     let is_group = call.finding.situation == situation::AWAY_TOGETHER;
     let offers_backup = call.arguments.len() == 1 && (is_group || filed.is_empty());
     if offers_backup && !is_group {
@@ -124,8 +125,8 @@ fn remove_older_copies<'a>(view: &ClusterView, nodes: &[&'a Member]) -> Vec<&'a 
     kept
 }
 
-/// Writes the shell comment for the restore of a node; empty if no other `offered` copy is from the same shard. A restore overwrites
-/// nothing, so an older copy must not be restored first.
+/// Writes the shell comment for restoring the keys of `node`: a caution if another `offered` copy is from the same shard, and else nothing.
+/// A restore overwrites no key, so restoring an older copy first would keep the older values.
 fn write_remark(node: &Member, offered: &[&Member]) -> String {
     if !offered.iter().any(|other| has_same_primary(other, node)) {
         return String::new();
@@ -137,7 +138,8 @@ fn has_same_primary(one: &Member, other: &Member) -> bool {
     one.id != other.id && one.primary.is_some() && one.primary == other.primary
 }
 
-/// The sentence with the known figures for the decision to restore the keys of these nodes; `None` if there are none.
+/// Writes the sentences with the figures that help a person decide whether to restore the keys of `nodes`. Returns `None` if no figures are
+/// known.
 pub(in crate::advice) fn describe_stakes(
     nodes: &[&Member],
     finding: &Finding,

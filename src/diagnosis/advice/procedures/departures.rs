@@ -9,8 +9,8 @@ use rce_cluster::model::cluster_view::Member;
 use rce_cluster::model::finding::{Finding, role};
 use rce_cluster::shard::{Presence, rank_replicas};
 
-/// Assigns the roles for giving up a hold. The argument has the primaries that may have a hold. `repair release` refuses while a
-/// replica with keys waits, so that replica rejoins instead.
+/// Assigns the roles for ending a hold of full syncs. The argument has the primaries that may have a hold. `repair release` refuses while a
+/// replica with keys waits for a sync, so such a replica gets `repair rejoin` instead.
 pub(super) fn give_up_hold(call: &Call<'_>) -> Finding {
     let mut waiting = Vec::new();
     let mut holding = Vec::new();
@@ -39,8 +39,8 @@ pub(super) fn give_up_hold(call: &Call<'_>) -> Finding {
 /// Assigns the roles for replacing nodes. The shard of each node gets one new replica. If its shard is not known, the primary
 /// with the fewest replicas gets it.
 ///
-/// `repair forget` refuses a node that still has replicas. A replica finds the successor of that node as soon as it reaches its
-/// peers. While slots are unassigned there may be no successor, so the best replica becomes a primary.
+/// `repair forget` refuses a node that still has replicas. A replica normally switches to the successor of that node as soon as it reaches
+/// its peers. While slots are unassigned there may be no successor, so the best replica is made a primary.
 pub(super) fn replace(call: &Call<'_>) -> Finding {
     let view = call.view;
     let gone = call.nodes(0);
@@ -81,7 +81,7 @@ pub(super) fn replace(call: &Call<'_>) -> Finding {
         .with_nodes(role::PRIMARY, primaries)
 }
 
-/// Among the primaries that a node may copy, the one with the fewest running replicas.
+/// Among the running primaries that `node` may replicate, finds the primary with the fewest running replicas.
 fn find_primary_with_fewest_replicas<'a>(call: &Call<'a>, node: &'a Member) -> Option<&'a Member> {
     let running = call.find_running_primaries(node).into_iter();
     running.min_by_key(|primary| list_remaining_replicas(call.view, primary).len())

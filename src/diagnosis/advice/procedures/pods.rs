@@ -1,4 +1,4 @@
-//! The roles in the procedures for pods. They follow from what the names of the pods prove.
+//! The roles in the procedures for Kubernetes pods. They are derived from the names of the pods, such as `redis-3`.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -30,7 +30,8 @@ pub(super) fn find_missing_pods(call: &Call<'_>) -> Finding {
         }
     }
 
-    // All pods of a StatefulSet have the same settings. Without an AOF, a primary returns with fewer keys than its replica has.
+    // Finds the replicas to save first. A replica without an AOF suggests a primary without one, because the pods of a StatefulSet share
+    // their settings. Such a primary returns with fewer keys, and the replica would copy it.
     let owners = removed.iter().filter(|node| node.owns_slots());
     let owners =
         owners.filter(|owner| view.followers(owner.id).all(|it| !call.progress.promoted.contains(&it.id)));
@@ -54,7 +55,9 @@ pub(super) fn find_missing_pods(call: &Call<'_>) -> Finding {
         .with_nodes("REMOVED", removed)
 }
 
-/// The silent nodes that a smaller StatefulSet would lack, with the numbers of their pods: those after the last pod that exists.
+/// Finds the nodes that may be missing because their StatefulSet was scaled down: silent nodes whose pod numbers are above the last pod
+/// that exists. Returns each StatefulSet with the range of the missing numbers and the nodes. For example, if only `redis-4` and `redis-5`
+/// of six pods are silent, the range is `4..6`.
 fn find_removed_pods(view: &ClusterView) -> Vec<(StatefulSet<'_>, Range<usize>, Vec<&Member>)> {
     let is_missing = |node: &Member| {
         view.find_presence(node) == Presence::Silent && find_successor_in_pod(view, node).is_none()
@@ -71,7 +74,7 @@ fn find_removed_pods(view: &ClusterView) -> Vec<(StatefulSet<'_>, Range<usize>, 
         }
     }
 
-    // DNS has no names for pods that are gone. If the others leave no gap, those without a name must be the last ones.
+    // Deleted pods have no name in DNS. If the named pods are numbered from 0 without a gap, the unnamed nodes get the next numbers.
     if let Ok(pods) = sets.values_mut().exactly_one()
         && pods.iter().map(|(number, _)| *number).sorted().eq(0..pods.len())
         && unnamed.iter().all(|node| is_missing(node))

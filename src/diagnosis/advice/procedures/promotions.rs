@@ -17,8 +17,8 @@ use rce_cluster::shard::{
 const GONE: Request = Request { is_gone: true, ..Request::PLAIN };
 const WITHOUT_ELECTION: Request = Request { skips_election: true, ..Request::PLAIN };
 
-/// Gives replicas the role `CHOSEN`, with their primaries and the options of their promotion. `stated` has the flags that the
-/// step itself implies.
+/// Assigns the roles for promoting `replicas`: `CHOSEN` for the replicas, `REPLACED` for their primaries, and `OPTIONS` for the flags of
+/// `repair promote`. `stated` has the flags that the step always sets.
 fn name_promotions(call: &Call<'_>, replicas: &[&Member], stated: Request) -> Finding {
     let view = call.view;
     let mut primaries = Vec::new();
@@ -58,8 +58,8 @@ fn name_promotions(call: &Call<'_>, replicas: &[&Member], stated: Request) -> Fi
         .with_words("OPTIONS", options)
 }
 
-/// Whether a replica has the votes to replace a primary that nobody reaches, and may still not be elected. After the clocks were set
-/// back, the time of an earlier election can be in the future, and Redis starts no new one until then.
+/// Whether the election of a replica may never start, although its primary is down and enough primaries can vote. After a clock was set
+/// back, the time of an earlier election can be in the future, and Redis starts no new election until then.
 fn may_election_hang(view: &ClusterView, replica: &Member, primary: &Member) -> bool {
     !view.is_pasted
         && view.members.iter().any(Member::has_clock_set_back)
@@ -80,7 +80,7 @@ pub(super) fn promote(call: &Call<'_>) -> Finding {
         .with_nodes(role::CUTOFF, call.nodes_that_are(&[CutOff]))
 }
 
-/// Names replicas that replace their stopped primaries now, without an election if too few primaries can vote.
+/// Assigns the roles for promoting `replicas` in place of their stopped primaries, without an election if too few primaries can vote.
 pub(super) fn name_replacements(call: &Call<'_>, replicas: &[&Member]) -> Finding {
     let has_votes = replicas.iter().all(|replica| can_elect(call.view, replica));
     name_promotions(call, replicas, if has_votes { Request::PLAIN } else { WITHOUT_ELECTION })
@@ -96,7 +96,7 @@ pub(super) fn hand_over(call: &Call<'_>) -> Finding {
     call.name_nodes(role::REPLICA).with_nodes("BLOCKED", blocked)
 }
 
-/// The replica of a primary that replies and is best suited to take over.
+/// Finds the replica that is best suited to take over from `primary`, among its failover candidates.
 fn find_best_replica<'a>(primary: &Member, view: &'a ClusterView) -> Option<&'a Member> {
     rank_replicas(view, failover_candidates(view, primary)).first().copied()
 }
@@ -107,7 +107,7 @@ pub(super) fn resume_primary(call: &Call<'_>) -> Finding {
     let mut waiting = Vec::new();
     let mut lone = Vec::new();
     for primary in call.nodes(0) {
-        // A server that refuses the login has no dead host.
+        // A primary that refuses the exporter's login still runs, so its replica is not offered as a replacement.
         if let Some(replica) = find_best_replica(primary, view)
             && find_liveness(view, primary) != Liveness::Unreadable
             && replica.count_shard_keys().is_some_and(|keys| keys > 0)
@@ -121,7 +121,7 @@ pub(super) fn resume_primary(call: &Call<'_>) -> Finding {
         }
     }
 
-    // Without votes on this side, the silent side may have the majority, and may serve its own clients.
+    // If the replicas lack a quorum, the silent nodes may be the majority and still serve clients, so no primary is replaced.
     let has_votes = replicas.iter().all(|replica| can_elect(view, replica));
     let replaced = Vec::from_iter(replicas.iter().filter_map(|replica| view.primary_of(replica)));
     let (replaceable, unreached) = if has_votes { (replaced, Vec::new()) } else { (Vec::new(), replaced) };
@@ -140,7 +140,7 @@ pub(super) fn take_keys_back(call: &Call<'_>) -> Finding {
     let (ready, away): (Vec<_>, Vec<_>) =
         call.nodes(0).into_iter().partition(|it| view.find_presence(it) == Connected && !it.is_primary());
 
-    // Without votes the replica must wait, and the hold keeps its keys meanwhile.
+    // A replica that is away or lacks a quorum cannot be promoted yet. Until then, holding back full syncs protects its keys.
     let needs_hold = !away.is_empty() || ready.iter().any(|replica| !can_elect(view, replica));
     let holding = if needs_hold { call.servers(1).to_vec() } else { Vec::new() };
 
@@ -163,7 +163,7 @@ pub(super) fn give_up_shard(call: &Call<'_>) -> Finding {
     let mut chosen = Vec::new();
     let mut lost = Vec::new();
     let mut uncertain = Vec::new();
-    // The node tables of some nodes may not show a promotion yet.
+    // Only primaries that still own slots are given up. Some node tables may not show a promotion yet.
     for gone in call.nodes(0).into_iter().filter(|gone| gone.owns_slots()) {
         // The loser of a split brain has no slots to give up: the other nodes list the winner as their owner.
         if find_winner(view, gone).is_some_and(|winner| gone.slots.difference(&winner.slots).is_empty()) {
@@ -212,8 +212,8 @@ pub(super) fn give_up_shard(call: &Call<'_>) -> Finding {
         .with_nodes("UNCERTAIN", uncertain)
 }
 
-/// The nodes for which `repair assign` refuses the slots of these owners, because they are cut off and may have the keys. They have
-/// missed a failover, so they still claim the slots, or follow a former primary.
+/// Lists the cut-off nodes that may have the keys of `owners`, so that `repair assign` would refuse to reassign their slots. These nodes
+/// have missed a failover: they still claim the slots, or follow a former primary.
 fn list_cut_off_keepers<'a>(call: &Call<'a>, owners: &[&Member]) -> Vec<&'a Member> {
     if owners.is_empty() {
         return Vec::new();

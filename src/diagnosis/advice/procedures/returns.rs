@@ -18,7 +18,7 @@ pub(super) fn repair_disk(call: &Call<'_>) -> Finding {
     let mut failing = changed.clone();
     failing.retain(|node| !node.has_failed_to_save() && call.has_role(node, role::FAILED_SAVE));
     if !changed.is_empty() {
-        // Every running node writes its nodes.conf when the topology changes.
+        // Every running node writes its nodes.conf when the topology changes, so all failing disks need the repair first.
         failing.extend(view.members.iter().filter(|node| node.has_failed_to_save()));
     }
     failing.retain(|node| !is_repaired(node));
@@ -57,7 +57,8 @@ pub(super) fn bring_back(call: &Call<'_>) -> Finding {
         .with_nodes(role::CUTOFF, cut_off)
 }
 
-/// Assigns the roles for nodes that return. A node is rescued if it may have keys that no other node has.
+/// Assigns the roles for nodes that rejoin the cluster. If a node may have keys that no other node has, its primary holds back full syncs
+/// until these keys are saved.
 pub(super) fn rejoin(call: &Call<'_>) -> Finding {
     let (renewed, mut joining): (Vec<_>, Vec<_>) =
         call.nodes(0).into_iter().partition(|node| pods::can_replace(call, node));
@@ -78,9 +79,11 @@ pub(super) fn rejoin(call: &Call<'_>) -> Finding {
         .with_nodes(role::RENEWED, renewed)
 }
 
-/// Whether a hold adds something to the copy that is made of a node before it returns. The files of a stopped node have all its keys.
-/// Its hold only gives a file that is easier to restore, which is not worth two steps if keys may be missing in it, or if nothing shows
-/// that the node has keys of its own.
+/// Whether holding back full syncs is worth two extra steps for a returning node, which is saved beforehand anyway.
+///
+/// A hold cannot protect a node that has missed a slot migration. For a stopped node, the copy of its files has all keys, and the hold only
+/// yields a file that is easier to restore. So the hold is skipped if the node may delete keys on its return, or if nothing shows that it
+/// has keys of its own.
 fn needs_hold(call: &Call<'_>, node: &Member) -> bool {
     if call.has_role(node, role::MISSED_SLOT_MOVE) {
         return false;
@@ -163,7 +166,8 @@ pub(super) fn keep_last_copy(call: &Call<'_>) -> Finding {
         .with_nodes(role::EMPTIED, emptied)
 }
 
-/// Each node with each primary that it may copy, and that can hold back the sync.
+/// Pairs each node with each primary that it may replicate, as two lists of equal length. Both are empty if the servers refuse
+/// `CONFIG SET`, because no primary can hold back a sync then.
 fn pair_with_primaries<'a>(call: &Call<'a>, nodes: Vec<&'a Member>) -> (Vec<&'a Member>, Vec<&'a Member>) {
     if call.view.facts.refuses("CONFIG SET") {
         return (Vec::new(), Vec::new());

@@ -29,7 +29,7 @@ pub(super) fn choose_copy(call: &Call<'_>) -> Finding {
             postponed.push(primary);
             preferred.push(rival);
         } else {
-            // The start of the primary needs copies of its other replicas, too, and one step makes them all.
+            // Before the primary starts, its other replicas must be saved, too. They are added here, so that one step saves them all.
             let replicas = list_replicas(view, primary);
             compared.extend(replicas.filter(|it| it.id == rival.id || call.has_role(it, role::UNSAVED)));
             starting.push(primary);
@@ -44,7 +44,8 @@ pub(super) fn choose_copy(call: &Call<'_>) -> Finding {
         .with_nodes(role::STARTING, starting)
 }
 
-/// The sentences with the ages of both copies, for the first rivals among these nodes; `None` if there is no rival.
+/// Writes sentences that compare the age of a stopped primary's RDB file with the age of its replica's copy. They cover the first few of
+/// `nodes` that have the role `RIVAL`. Returns `None` if no node has that role.
 pub(in crate::advice) fn describe_ages(
     nodes: &[&Member],
     finding: &Finding,

@@ -7,8 +7,8 @@ use rce_cluster::model::cluster_view::Member;
 use rce_cluster::model::finding::{Finding, role};
 use rce_cluster::shard::{Presence, is_absent};
 
-/// Assigns the roles for the wait for absent nodes. The argument has the absent nodes. An owner that is down has a finding of its
-/// own, which decides whether it is started or replaced.
+/// Assigns the roles for waiting for the absent nodes in the argument. A slot owner that is down is only waited for, because its own
+/// finding decides whether it is started or replaced.
 pub(super) fn wait_for_absent_nodes(call: &Call<'_>) -> Finding {
     let (waiting, others): (Vec<_>, Vec<_>) =
         call.nodes(0).into_iter().partition(|node| node.is_loading() || (node.owns_slots() && !node.is_up()));

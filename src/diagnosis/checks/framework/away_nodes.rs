@@ -1,4 +1,4 @@
-//! Nodes that are away together. Each check decides which of its findings they explain.
+//! A group of nodes that failed or were cut off together. Each check decides which of its findings such a group explains.
 
 use std::collections::BTreeSet;
 

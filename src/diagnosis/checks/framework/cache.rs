@@ -1,4 +1,4 @@
-//! Answers that are constant within a poll, and that many findings of a large outage ask for.
+//! Caches values that do not change within a poll, and that many findings need in a large outage.
 
 use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeMap;
@@ -6,10 +6,10 @@ use std::collections::BTreeMap;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::slots::SlotSet;
 
-/// The cached answers of one poll. Each value is computed on first use, by the function that answers the question.
+/// The cached values of one poll. Each value is computed on first use.
 #[derive(Default)]
 pub(in crate::checks) struct AnswerCache {
-    /// The slots that working primaries refuse while others are uncovered.
+    /// The slots for which working primaries refuse commands because other slots are uncovered.
     pub(in crate::checks) refused_slots: OnceCell<SlotSet>,
     /// Whether a majority of the voting primaries reach each other, and at least one owner of slots serves commands.
     pub(in crate::checks) is_cluster_up: OnceCell<bool>,
@@ -18,13 +18,13 @@ pub(in crate::checks) struct AnswerCache {
     /// The number of nodes with `tls-cluster yes`, and the number of nodes that report the setting.
     pub(in crate::checks) tls_buses: OnceCell<(usize, usize)>,
     pub(in crate::checks) last_copies: ByNode<LastCopy>,
-    /// The roles that a node has in every finding because of the keys that it may have.
+    /// For each node, the roles that it gets in every finding because it may have the last copy of some keys.
     pub(in crate::checks) copy_roles: ByNode<Vec<&'static str>>,
-    /// The further roles of a node whose keys the steps save, and the words on what a restore gains and brings back.
+    /// For each node that the steps save: its additional roles, and the text about what a restore of its keys would bring back.
     pub(in crate::checks) saves: ByNode<(Vec<&'static str>, String)>,
     /// A connected replica that its primary does not need.
     pub(in crate::checks) spare_replica: OnceCell<Option<NodeId>>,
-    /// Seconds since any peer has received a pong, ascending by id.
+    /// For each node, the seconds since any peer last received a pong from it. Sorted by node id.
     pub(in crate::checks) pong_ages: OnceCell<Vec<(NodeId, Option<f64>)>>,
 }
 
@@ -47,11 +47,11 @@ impl<T: Clone> ByNode<T> {
     }
 }
 
-/// Whether a node has keys that it loses when it has to copy another node.
+/// Whether a node has keys that no other node has, and that a full sync would therefore destroy.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(in crate::checks) enum LastCopy {
     No,
-    /// The exporter has not seen the node before it failed, or lost its link.
+    /// The exporter cannot tell, because it did not see the node before the node failed or lost its link.
     Unknown,
     /// There is evidence that the node has keys which no other node has.
     Probable,

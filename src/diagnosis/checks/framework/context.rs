@@ -1,4 +1,4 @@
-//! The data that checks read, and the questions that the checks of most subjects ask. Other helpers are functions of their subject.
+//! The data that checks read, and the helpers that most checks use. A helper for one subject is in the folder of that subject.
 
 use std::cell::OnceCell;
 use std::sync::{Arc, LazyLock};
@@ -89,7 +89,7 @@ impl<'a> Context<'a> {
         Self { overrides, ..self }
     }
 
-    /// Whether a check is enabled, and a P1.
+    /// Whether a check sends a page: it is enabled, and its configured severity is P1.
     pub(in crate::checks) fn pages_for(&self, check: &Check) -> bool {
         check.find_severity(self.overrides) == Some(Severity::P1)
     }
@@ -109,7 +109,7 @@ impl<'a> Context<'a> {
         check.find_hold(self.overrides)
     }
 
-    /// Creates the context of questions that depend neither on the previous poll nor on the configuration.
+    /// Creates a context with default limits and no previous poll, for callers that need neither.
     #[doc(hidden)]
     pub fn without_settings(view: &'a ClusterView, history: &'a HistorySummary) -> Self {
         static DEFAULTS: LazyLock<(PreviousPoll, Limits, Expect)> = LazyLock::new(Default::default);
@@ -124,8 +124,9 @@ impl<'a> Context<'a> {
             .with_overrides(overrides)
     }
 
-    /// Why results about the cluster are unknown; `None` if a majority of the voting primaries replied to CLUSTER NODES. Where
-    /// nodes do not vote, one is enough: its table comes from the service. Pasted text is judged as the view of its nodes.
+    /// Returns why results about the whole cluster are unknown, or `None` if a majority of the voting primaries replied to CLUSTER NODES.
+    /// On a service without gossip, one reply is enough, because the service provides the node table. For pasted text, one node table is
+    /// enough.
     #[doc(hidden)]
     pub fn find_no_majority(&self) -> Option<String> {
         match self.voter_counts {
@@ -176,7 +177,7 @@ impl<'a> Context<'a> {
         self.view.replying_nodes()
     }
 
-    /// The replying nodes by the address that they announce.
+    /// The replying nodes, grouped by host.
     pub(in crate::checks) fn hosts(&self) -> &Hosts<'a> {
         self.hosts.get_or_init(|| Hosts::new(self.view, self.limits))
     }
@@ -211,8 +212,8 @@ impl<'a> Context<'a> {
         CheckState::combine(self.replying_nodes().map(|node| evaluate(self, node)))
     }
 
-    /// Like `evaluate_nodes`, for a check that compares counters. The check is not clear while one node has no earlier reply to
-    /// compare with, as after its restart.
+    /// Like `evaluate_nodes`, for a check that compares counters between polls. The result is unknown instead of clear if a node cannot be
+    /// evaluated because it has no earlier reply, as after its restart.
     pub(in crate::checks) fn evaluate_counters(
         &self,
         evaluate: impl Fn(&Self, Node<'a>) -> CheckState,
@@ -237,8 +238,8 @@ impl<'a> Context<'a> {
         self.previous.rate(node.index, node.snapshot, |snapshot| snapshot.unsigned(field))
     }
 
-    /// Error replies with a code that a node sent since its previous reply, and the seconds between the two. `None` as in
-    /// [`PreviousPoll::growth_since_reset`], and if the node does not count them.
+    /// Counts the error replies with `code` that a node has sent since its previous reply. Returns that count and the seconds between the
+    /// two replies. `None` as in [`PreviousPoll::growth_since_reset`], and if the node does not count errors.
     pub(in crate::checks) fn new_errors(&self, node: Node<'_>, code: &str) -> Option<(u64, f64)> {
         self.previous
             .growth_since_reset(node.index, node.snapshot, |snapshot| snapshot.error_counts.get(code))
@@ -260,7 +261,7 @@ impl<'a> Context<'a> {
         self.view.member(id).map_or_else(|| Arc::from(id.to_string()), |member| member.label.clone())
     }
 
-    /// The label of the source or target of a migration; `?` if no log names the node.
+    /// The label of the source or the target of a migration; `?` if that node is not known.
     #[doc(hidden)]
     pub fn end_label(&self, end: Option<NodeId>) -> Arc<str> {
         end.map_or_else(|| Arc::from("?"), |id| self.label(id))
@@ -277,8 +278,8 @@ impl<'a> Context<'a> {
         nodes.sorted_by_key(|node| node.member.is_primary()).collect()
     }
 
-    /// Bytes by which a node may grow until the memory of its host is as full as allowed, if the other nodes there grow by as
-    /// much. `None` if that memory is not known.
+    /// Returns the bytes by which a node may grow before its host reaches `memory_used_ratio`. The nodes on one machine share the free
+    /// memory equally. Returns `None` if the memory of the host is not known.
     pub(in crate::checks) fn free_memory(&self, member: &Member) -> Option<u64> {
         let (used, size) = self.hosts().host_memory(member)?;
         let nodes =

@@ -1,5 +1,5 @@
-//! What checks do not see if the exporter's user may not run CONFIG GET. Operators leave that permission out on purpose, because
-//! it also reads passwords. These checks still report what other replies show, and are unknown where they would be clear.
+//! Handles checks for which the exporter's user may not run CONFIG GET. Operators leave that permission out on purpose, because the command
+//! also reads passwords. Such a check still reports what other replies show, but is unknown instead of clear.
 
 use crate::checks::prelude::*;
 use rce_cluster::commands::CommandId;
@@ -9,7 +9,7 @@ use rce_cluster::commands::CommandId;
 pub struct SettingsUse {
     /// What the check still finds without the command.
     pub still_finds: &'static str,
-    /// When the check is unknown, unless it fires.
+    /// A sentence for the documentation that states when the check is unknown without the command.
     pub unknown_when: &'static str,
     /// Whether a clear result would be a guess in this view, because the settings are not known.
     pub(in crate::checks) is_clear_a_guess: fn(&ClusterView) -> bool,
@@ -22,7 +22,7 @@ impl SettingsUse {
     }
 }
 
-/// Whether a node denies CONFIG GET to the exporter's user, and could allow it.
+/// Whether a node denies CONFIG GET to the exporter's user, on servers where that permission can be granted.
 pub(in crate::checks) fn denies_settings(view: &ClusterView, member: &Member) -> bool {
     let mut denied = member.snapshot.iter().flat_map(|snapshot| &snapshot.denied_commands);
     view.facts.can_grant_rights
@@ -44,8 +44,8 @@ pub(in crate::checks) fn find_unseen_settings(check: &Check, view: &ClusterView)
 }
 
 impl Check {
-    /// Whether this check is unknown in place of clear, because nodes reply but deny their settings. Its alerts must then end, and
-    /// their holds start again, as with a clear result.
+    /// Whether this check needs settings that a replying node denies to the exporter. The check is then unknown instead of clear. Alerting
+    /// treats that result like a clear one: the alerts end, and their holds start again.
     #[doc(hidden)]
     pub fn lacks_settings(&self, view: &ClusterView) -> bool {
         self.inputs.without_settings.is_some() && find_denying_node(view).is_some()

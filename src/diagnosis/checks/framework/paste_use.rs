@@ -1,13 +1,13 @@
-//! The parts of a row that state what pasted text can decide about its check. The module `paste` applies them.
+//! The fields of a check's row that state how far the check can be evaluated on pasted text. The module `paste` applies them.
 
-/// What the findings of a check rest on.
+/// The input that a check needs from pasted text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reads {
-    /// The rows that the pasted node tables have.
+    /// Only the rows that are present in the pasted node tables.
     Rows,
-    /// The assumption that no row with slots is missing.
+    /// Node tables in which no row with slots is missing.
     AllSlots,
-    /// The assumption that no row is missing.
+    /// Node tables in which no row is missing.
     AllRows,
     /// Fields of INFO.
     Info,
@@ -17,14 +17,14 @@ pub enum Reads {
     SeveralInfos,
 }
 
-/// When the absence of a finding shows that all is well.
+/// When a check that finds nothing in pasted text may be reported as clear.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Clearing {
     /// Whenever the text has what the check reads.
     Always,
-    /// If the texts have the node table of every node that no peer flags.
+    /// Only if the text has the node table of every node that no peer flags.
     WithAllTables,
-    /// The check has further conditions, which a paste cannot show.
+    /// Never, because the check has further conditions that pasted text cannot show.
     Never,
 }
 

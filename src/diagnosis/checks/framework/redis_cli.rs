@@ -39,8 +39,8 @@ pub fn format_redis_cli_cluster(
     )
 }
 
-/// Makes a server refuse `ACL SETUSER` while the reader has not replaced `USER`. It would otherwise create a user of that name, and
-/// reply with `OK`. No user name may contain a space.
+/// Changes the placeholder in `ACL SETUSER USER` to `'USER name'`. If the reader forgets to replace it, the server refuses the command,
+/// because a user name must not contain a space. With plain `USER`, it would create a user of that name and reply `OK`.
 pub(crate) fn guard_user_placeholder(command: &str) -> String {
     command.replace("ACL SETUSER USER ", "ACL SETUSER 'USER name' ")
 }

@@ -13,7 +13,7 @@ use rce_trackers::node_states::{Contents, Work};
 use rce_trackers::replication::{SyncProgress, UnstableLink};
 use rce_trackers::requests::{NodeRequests, OwnerRate};
 
-/// A fact that the current replies do not show. It has no default and no conversion to `Option`: a check handles both cases.
+/// A fact from an earlier poll. It has no default and no conversion to `Option`, so that a check must handle a fact that was never seen.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) enum Remembered<T> {
     /// An earlier poll has shown the fact.
@@ -37,17 +37,19 @@ fn remember<T>(context: &Context<'_>, seen: Option<(T, MonotonicTime)>) -> Remem
     Remembered::new(seen, context.view.polled_at)
 }
 
-/// Seconds since a node first replied to this process.
+/// Returns for how many seconds this exporter process has observed the cluster, counted from the first reply of any node.
 pub(in crate::checks) fn observed_seconds(context: &Context<'_>) -> f64 {
     context.history.times.observed_since.map_or(0.0, |since| context.view.polled_at.seconds_since(since))
 }
 
-/// Whether something that was first seen at this time may have begun long before, because no earlier poll has shown its absence.
+/// Whether a state that was first seen at `first_seen` may have begun long before, because the exporter did not observe the cluster
+/// earlier.
 pub(in crate::checks) fn may_be_older(context: &Context<'_>, first_seen: MonotonicTime) -> bool {
     context.history.times.observed_since.is_none_or(|since| first_seen <= since)
 }
 
-/// A sentence for an event that was first seen at this time, if the exporter was away until then; otherwise empty.
+/// Returns a sentence that warns that an event may be older than `first_seen`, if the exporter only began to observe the cluster at that
+/// time. Otherwise returns an empty string.
 pub(in crate::checks) fn describe_late_sight(
     context: &Context<'_>,
     first_seen: MonotonicTime,
@@ -58,10 +60,10 @@ pub(in crate::checks) fn describe_late_sight(
     "It happened at that time or earlier, because the exporter had just started."
 }
 
-/// For how long a rate has lasted, such as `at least 2 min` if the first measurement has shown it.
+/// Formats how long a rate has lasted. The text begins with `at least` if the exporter's first measurement already had that rate.
 pub(in crate::checks) fn describe_age_of_rate(context: &Context<'_>, since: MonotonicTime) -> String {
     let age = format_seconds(context.view.polled_at.seconds_since(since));
-    // A rate needs two polls.
+    // A rate is first known in the second poll, so `since` is moved back by one and a half intervals.
     if may_be_older(context, since.minus(context.interval * 3 / 2)) { format!("at least {age}") } else { age }
 }
 
@@ -90,7 +92,7 @@ pub(in crate::checks) fn last_key_loss(context: &Context<'_>, id: NodeId) -> Rem
     remember(context, loss.map(|loss| (loss, loss.seen_at)))
 }
 
-/// What a node saved to disk when it last reported that.
+/// The persistence settings that a node last reported.
 pub(in crate::checks) fn last_persistence(context: &Context<'_>, id: NodeId) -> Remembered<Persistence> {
     let seen_at = context.history.times.nodes.persistence_seen_at.get(&id).copied();
     remember(context, context.history.persistence.get(&id).copied().zip(seen_at))
@@ -112,7 +114,7 @@ pub(in crate::checks) fn setting_before_change<'a>(
     remember(context, change.map(|change| (&*change.before, change.seen_at)))
 }
 
-/// Whether the last change of a setting was seen in an outage for which steps change that setting.
+/// Whether the last change of a setting was seen during an outage whose repair steps change that setting.
 pub(in crate::checks) fn was_changed_in_outage(context: &Context<'_>, id: NodeId, name: &str) -> bool {
     context
         .history
@@ -123,8 +125,8 @@ pub(in crate::checks) fn was_changed_in_outage(context: &Context<'_>, id: NodeId
         .is_some_and(|change| change.is_in_outage)
 }
 
-/// Whether a replica has the last writes of a primary. If so, the age is that of the last reply. Never seen if the primary may have
-/// confirmed writes since.
+/// Whether a replica has the last writes of the primary `id`, which does not reply. If so, the age is that of the primary's last reply. The
+/// result is `NeverSeen` if the primary may have confirmed more writes since then.
 pub(in crate::checks) fn replicated_writes(context: &Context<'_>, id: NodeId) -> Remembered<bool> {
     let seen = context.history.times.nodes.replicated.get(&id).and_then(|replicated| match *replicated {
         Replicated::UpTo(at) => Some((true, at)),
@@ -134,8 +136,8 @@ pub(in crate::checks) fn replicated_writes(context: &Context<'_>, id: NodeId) ->
     remember(context, seen)
 }
 
-/// The bytes of writes that `node` has and `other` lacks, without the pings and expiries that were seen to follow the last write.
-/// `None` if their replies show no common history.
+/// Measures the bytes of client writes that `node` has and `other` lacks. Pings and expiries after the last client write are not counted.
+/// Returns `None` if the two nodes show no common replication history.
 pub(in crate::checks) fn measure_own_writes(
     context: &Context<'_>,
     node: &Member,
@@ -152,12 +154,12 @@ pub(in crate::checks) fn absence(context: &Context<'_>, id: NodeId) -> Remembere
     )
 }
 
-/// The keys that nodes have kept as replicas, in slots that their primaries have lost. Each has the time of its count.
+/// Lists the nodes that have kept keys from their time as replicas, in slots that their primaries have lost.
 pub(in crate::checks) fn list_kept_keys<'a>(context: &Context<'a>) -> &'a BTreeMap<NodeId, KeptKeys> {
     &context.history.times.kept_keys
 }
 
-/// Whether a node was seen with keys of slots that its primary has lost, and that may not be served.
+/// Whether a node has kept keys in slots that its primary has lost, and the new owners of these slots may lack those keys.
 pub(in crate::checks) fn has_kept_keys(context: &Context<'_>, id: NodeId) -> bool {
     matches!(context.history.times.kept_keys.get(&id), Some(KeptKeys::Unserved { .. }))
 }
@@ -187,7 +189,7 @@ pub(in crate::checks) fn has_lacked_keys(context: &Context<'_>, id: NodeId) -> b
     context.history.times.nodes.lacking_keys.contains(&id)
 }
 
-/// Whether a node was seen to move in a restart, and still calls itself by its former address.
+/// Whether a node got a new address in a restart, and still reports the former address as its own.
 pub(in crate::checks) fn has_old_address(context: &Context<'_>, id: NodeId) -> bool {
     context.history.times.nodes.with_old_address.contains(&id)
 }
@@ -234,17 +236,18 @@ pub(in crate::checks) fn last_owned_slots<'a>(context: &Context<'a>, id: NodeId)
     remember(context, context.history.times.owned_slots.get(&id).map(|(slots, at)| (slots, *at)))
 }
 
-/// The last poll in which the nodes replied and had never owned slots.
+/// The last poll in which the cluster was not formed yet: its nodes replied, and none had ever owned slots.
 pub(in crate::checks) fn last_unformed(context: &Context<'_>) -> Remembered<()> {
     remember(context, context.history.unformed_at.map(|at| ((), at)))
 }
 
-/// The first poll in which clients were directed to a node by an IP address, or by a name that resolved.
+/// The first poll in which clients could follow redirects to a node, because it was announced by an IP address or by a host name that
+/// resolved.
 pub(in crate::checks) fn followed_directions(context: &Context<'_>, id: NodeId) -> Remembered<()> {
     remember(context, context.history.times.nodes.directions_followed_at.get(&id).map(|at| ((), *at)))
 }
 
-/// The nodes of another configured cluster when it last shared none with this one.
+/// The node ids of the configured cluster `name`, from the last poll in which it had no node in common with this cluster.
 pub(in crate::checks) fn separate_cluster<'a>(
     context: &Context<'a>,
     name: &str,
@@ -258,7 +261,7 @@ pub(in crate::checks) fn healthy_rates<'a>(context: &Context<'a>) -> Remembered<
     remember(context, context.history.times.healthy_rates.map(|at| (&*context.history.healthy_rates, at)))
 }
 
-/// The longest recent stall of a node with a known cause that has ended after a time.
+/// Finds the longest stall of a node that has a known cause and has ended after `since`.
 pub(in crate::checks) fn find_stall_since<'a>(
     context: &Context<'a>,
     node: NodeId,
@@ -268,7 +271,8 @@ pub(in crate::checks) fn find_stall_since<'a>(
     stalls.filter(|stall| stall.cause != StallCause::Unknown).max_by(|a, b| a.seconds.total_cmp(&b.seconds))
 }
 
-/// Bytes written to the shard of a primary within `backlog_write_seconds`; `None` for replicas.
+/// Estimates the bytes that are written to a primary within `backlog_write_seconds`, at its recent write rate. Returns `None` for a
+/// replica, or if the rate is not known.
 pub(in crate::checks) fn bytes_written(context: &Context<'_>, node: Node<'_>) -> Option<u64> {
     if !node.member.is_primary() {
         return None;
@@ -289,7 +293,7 @@ pub(in crate::checks) fn memory_before_surge(context: &Context<'_>, id: NodeId) 
     Remembered::new(context.history.times.nodes.memory_before_surge.get(&id).copied(), context.view.polled_at)
 }
 
-/// What a primary held before its memory last grew.
+/// The contents of a primary before its memory last grew.
 pub(in crate::checks) fn memory_before_growth<'a>(
     context: &Context<'a>,
     id: NodeId,

@@ -1,4 +1,4 @@
-//! The row of a check in the table. All that is true of one check stands in its row, and no other module lists checks by their codes.
+//! Defines a check as a row of the table `CHECKS`. All properties of a check are in its row, so no other module lists checks by code.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -42,7 +42,7 @@ pub struct Check {
     pub runbook: &'static str,
     /// Which nodes must have replied.
     pub required_replies: RequiredReplies,
-    /// What the check reads, if some servers do not have it: the check is not applicable there.
+    /// The data that the check reads and that some servers do not provide. On such servers the check is not applicable.
     pub sources: &'static [Source],
     /// Evaluates the check.
     pub evaluate: fn(&Context<'_>) -> CheckState,
@@ -78,11 +78,11 @@ pub struct CauseRules {
     /// Whether each finding of the check is about the state of its own node. Such a finding does not explain the state of another
     /// node.
     pub is_about_own_node: bool,
-    /// Decides whether nodes that are away explain a finding, so that the steps for their group repair it.
+    /// Decides whether a group of nodes that failed together explains a finding, so that the steps for that group repair it.
     pub is_explained_by: Option<fn(&Finding, &AwayNodes<'_>) -> bool>,
-    /// Joins the findings of the check that are one problem although no node is away.
+    /// Merges findings of the check that are one problem, even if no node has failed.
     pub join_findings: Option<fn(&Context<'_>, &mut [Finding])>,
-    /// Decides whether a finding has a cause of its own, although the given check usually explains the findings of this one.
+    /// Decides whether a finding has a cause of its own, so that the given check does not explain it despite its `explains` list.
     pub has_own_cause: fn(&Finding, &Check) -> bool,
     /// Whether the alert of the check reports that the nodes of its findings have failed.
     pub reports_failed_nodes: bool,
@@ -109,15 +109,15 @@ pub struct AlertRules {
     /// The check that reports the same problem if both have a finding in one shard. Either alert can be the first, so neither can
     /// inhibit the other. They share a group in Alertmanager.
     pub shares_page_with: Option<&'static str>,
-    /// The check that reports the same problem from a lower limit on. Both checks share a group in Alertmanager, so that a problem which
-    /// grows stays one incident.
+    /// The check that reports the same problem at a lower threshold. Both checks share a group in Alertmanager, so that a growing problem
+    /// stays one incident.
     pub escalates: Option<&'static str>,
     /// Whether the check reports shards without a live node. Exporters can name such a shard differently, so the alert rule renames
     /// the shard by `rediscluster_shard_alias_timestamp_seconds`.
     pub follows_shard_alias: bool,
-    /// The checks whose alerts Alertmanager inhibits in the same shard, for a check that was added later than they were. The alert
-    /// rules of older versions have no alert for this check, so the exporter never holds back an alert because of it. Unlike
-    /// `explains`, this list does not make the check's own alert last longer.
+    /// The older checks whose alerts this check inhibits in Alertmanager, within the same shard. Unlike with `explains`, the exporter
+    /// itself holds back no alert, because users may still run older alert rules that lack this check. The check's own alert does not last
+    /// longer either.
     pub inhibits: &'static [&'static str],
     /// How long the check must be clear before its alert ends. It is set for checks whose values fluctuate around their limit, and
     /// for checks that cannot evaluate a node while it saves its dataset.
@@ -150,7 +150,7 @@ pub struct StepRules {
     pub shares_steps_of: Option<&'static str>,
     /// Whether the steps are written for slots with two primaries.
     pub ends_split_brain: bool,
-    /// Whether the steps bring back the votes for failovers. Such steps are shown whatever other findings guard.
+    /// Whether the steps restore the quorum for failovers. Such steps are shown even if they endanger the last copy of some keys.
     pub restores_votes: bool,
 }
 
@@ -159,18 +159,19 @@ impl StepRules {
         Self { shares_steps_of: None, ends_split_brain: false, restores_votes: false };
 }
 
-/// What a check needs, and what it does with less.
+/// The data that a check needs, and how the check behaves if some of it is missing.
 #[derive(Debug)]
 pub struct Inputs {
     /// Whether a problem counts only if two polls in a row show it. The check is unknown if a node has missed the first of them.
     pub needs_two_polls: bool,
-    /// Whether the check needs no majority once the cluster has dissolved.
+    /// Whether the check is evaluated without a majority if the cluster has dissolved: its nodes reply, but none knows another node.
     pub reports_dissolved_cluster: bool,
-    /// What polls query only for this check.
+    /// The additional query that polls send only because of this check.
     pub extra_query: Option<ExtraQuery>,
     /// What the check does if the exporter may not run CONFIG GET.
     pub without_settings: Option<SettingsUse>,
-    /// What pasted text can decide; `None` if the check needs a second poll, the settings or all nodes.
+    /// What the check needs from pasted text, and when it is clear there. `None` if the check needs a second poll, the settings or all
+    /// nodes.
     pub in_paste: Option<(Reads, Clearing)>,
     /// What a pasted `cluster_state` shows about the check.
     pub cluster_state: ClusterStateUse,
@@ -210,7 +211,7 @@ pub enum UncountedHarm {
 /// A query that polls send only for some checks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ExtraQuery {
-    /// The statistics of the slots on the nodes of its findings.
+    /// The statistics per slot, from the nodes that the findings of the check name.
     HotSlots,
     /// The clients that a previous primary redirects, if the check is enabled.
     RedirectedClients,
@@ -234,8 +235,8 @@ pub struct CheckSettings {
     pub hold: Option<Duration>,
 }
 
-/// How much of a hold may be missing. Polls start a little late, so without this tolerance the poll that completes a hold would fall
-/// short every other time.
+/// The tolerance with which a hold counts as complete. Polls start a little late, so a poll that is due exactly at the end of a hold would
+/// otherwise miss it by milliseconds every other time.
 pub const POLL_JITTER: Duration = Duration::from_millis(500);
 
 impl Check {
@@ -262,7 +263,8 @@ impl Check {
         self.summary.split(':').next().unwrap_or(self.code)
     }
 
-    /// The problem of a finding and its nodes, in words that stay true after its end: `Failed node (10.0.0.1:6379)`.
+    /// Writes a title with the problem of a finding and its nodes, such as `Failed node (10.0.0.1:6379)`. The title has no verb, so it also
+    /// fits after the problem has ended.
     #[doc(hidden)]
     pub fn write_title(&self, finding: &Finding, view: &ClusterView) -> String {
         let name = finding.title.unwrap_or(self.name_problem());
@@ -284,7 +286,7 @@ impl Check {
         finding.group.as_ref().map_or_else(|| self.write_title(finding, view), |group| group.title.clone())
     }
 
-    /// Whether nodes that are away can cause the findings of this check.
+    /// Whether a group of nodes that failed together can explain findings of this check.
     #[doc(hidden)]
     pub fn follows_absences(&self) -> bool {
         self.causes.is_explained_by.is_some()
@@ -336,10 +338,10 @@ impl Check {
     }
 }
 
-/// Creates a row of the table. The first five fields are required, and one in a group is set as in `alerting.expires: true`.
-/// By default, a check explains no
-/// other, needs the reply of any node, and applies to all servers. The build fails without its runbook, or without the
-/// templates of its steps next to its source file.
+/// Creates a row of the table. The first five fields are required. A nested field is set as in `alerting.expires: true`.
+///
+/// By default, a check explains no other check, needs the reply of any node, and applies to all servers. The build fails if the runbook of
+/// the check is missing, or the file with the templates of its steps.
 macro_rules! check {
     (
         code: $code:literal, severity: $severity:expr, hold: $hold:expr, summary: $summary:expr,

@@ -66,7 +66,8 @@ pub(in crate::checks) fn change_on_all<'a>(
     nodes.iter().map(|node| SettingChange { node: node.member, setting, value: value.to_string() }).collect()
 }
 
-/// Raises `maxmemory` of a shard so far that the node is no longer full; empty if the hosts have too little free memory.
+/// Computes the changes that raise `maxmemory` in the shard of `node`, so that the node is no longer full. Returns no changes if the hosts
+/// have too little free memory.
 pub(in crate::checks) fn raise_maxmemory<'a>(
     context: &Context<'a>,
     node: Node<'_>,
@@ -83,7 +84,7 @@ pub(in crate::checks) fn raise_maxmemory<'a>(
         return Vec::new();
     }
 
-    // A full replica is no reason to limit its primary, or to lower any other limit.
+    // No limit is lowered: nodes with a higher limit, and a primary without a limit, are left out.
     nodes.retain(|node| node.maxmemory().map_or(!node.member.is_primary(), |own| own <= raised));
     change_on_all(&nodes, "maxmemory", raised)
 }

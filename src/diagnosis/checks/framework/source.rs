@@ -27,7 +27,7 @@ pub(in crate::checks) const REPLICATION_OFFSETS: &[Source] = &[
 ];
 
 impl Source {
-    /// Whether a node can have this source: replicas alone have some fields, and some commands are sent to primaries only.
+    /// Whether `node` is expected to provide this source. Some fields exist only on replicas, and some commands go only to primaries.
     fn is_expected(self, node: Node<'_>) -> bool {
         match self {
             Self::Command(command) => {
@@ -62,13 +62,14 @@ impl Source {
     }
 }
 
-/// Why a check cannot be evaluated on these servers at all; `None` if it can.
+/// Returns why a check is not applicable, if it needs gossip and the servers have none.
 pub(in crate::checks) fn find_missing_gossip(check: &Check, context: &Context<'_>) -> Option<String> {
     (!context.view.facts.has_gossip && check.sources.contains(&Source::Gossip))
         .then(|| Source::Gossip.describe(context.view.facts.server_name()))
 }
 
-/// Why a check whose result is unknown will never have one on these servers; `None` if it may have one later.
+/// Returns why a check is not applicable, if all replying nodes that should provide one of its sources lack it. Returns `None` if the check
+/// may still get a result later.
 pub(in crate::checks) fn find_missing_source(check: &Check, context: &Context<'_>) -> Option<String> {
     for source in check.sources {
         let mut nodes = context.replying_nodes().filter(|node| source.is_expected(*node)).peekable();

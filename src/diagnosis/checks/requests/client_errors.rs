@@ -19,7 +19,8 @@ pub(in crate::checks) static CHECK: Check = check! {
     metrics: &["node_request_errors_total"],
 };
 
-/// Most refused commands per second of a replica with a wrong password. It sends about five with each attempt.
+/// The maximum rate of refused commands per second that one replica with a wrong password causes. It sends about five commands with each
+/// login attempt.
 const LOGINS_OF_REPLICA: f64 = 12.0;
 
 fn evaluate_node<'a>(context: &Context<'a>, node: Node<'a>) -> CheckState {
@@ -29,7 +30,7 @@ fn evaluate_node<'a>(context: &Context<'a>, node: Node<'a>) -> CheckState {
     evaluate_requests(context, node, |level| level == ErrorLevel::Tolerated)
 }
 
-/// Whether only logins fail, and no more than those of the replicas that are not connected.
+/// Whether the only errors of a node are refused logins, at a rate that its disconnected replicas can explain.
 fn are_logins_of_replicas(context: &Context<'_>, node: Node<'_>, requests: &NodeRequests) -> bool {
     let (Some(errors), Some(rates)) = (&requests.errors, &requests.recent) else { return false };
     let waiting = context.view.followers(node.member.id).filter(|replica| !replica.is_link_up()).count();

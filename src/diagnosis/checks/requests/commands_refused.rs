@@ -65,7 +65,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     let mut findings = cluster_state::find_refusing_primaries(context);
     let state = context.evaluate_counters(evaluate_node);
     for counted in state.findings() {
-        // The finding about the state of a node also states why the node refuses commands.
+        // A node that already has a finding for `cluster_state:fail` gets no second finding for its error counts.
         let is_told =
             counted.subject.shard.is_some() && findings.iter().any(|it| it.subject == counted.subject);
         if !is_told {
@@ -120,7 +120,7 @@ fn evaluate_node<'a>(context: &Context<'a>, node: Node<'a>) -> CheckState {
     let rates = refused.iter().map(|(kind, rate, _)| (kind, PerSecond(*rate)));
 
     let situation = refused.first().map_or("", |(_, _, situation)| situation);
-    // No setting lets a node accept writes that its AOF does not take.
+    // Turning off `stop-writes-on-bgsave-error` does not help if writes to the AOF fail, so the steps do not offer it then.
     let stops_writes = node.text("aof_last_write_status") != Some("err");
     let (title, caused_by) = match refused[..] {
         [("OOM", ..)] => (Some("Full memory"), Some("memory_exhaustion")),

@@ -9,7 +9,7 @@ use rce_trackers::requests::{CommandRates, ErrorLevel, Failure, RequestErrors, R
 /// Share of failing calls from which the text states that every call fails. The few successful calls began before the fault.
 const EVERY: f64 = 0.97;
 
-/// Share by which the errors of a command and those with a code may differ, and still be the same errors.
+/// The relative difference up to which two error rates count as the same errors, such as those of a command and those with a code.
 const TOLERANCE: f64 = 0.1;
 
 /// Number of codes, and of commands, that a summary names.
@@ -128,7 +128,8 @@ pub(super) fn describe_errors(
     finding.with_headline(headline).with_details(details)
 }
 
-/// The commands that fail, most first. A script precedes the command inside it that fails as often.
+/// Lists the failing commands, highest error rate first. A script comes before a command with about the same rate, because that command
+/// probably fails inside the script.
 pub(super) fn list_failing_commands(rates: &RequestRates) -> Vec<&CommandRates> {
     let weigh = |command: &CommandRates| {
         command.failed * if command.name.is_script() { 1.0 + TOLERANCE } else { 1.0 }
@@ -145,7 +146,8 @@ pub(super) fn find_main_command<'a>(rates: &'a RequestRates, failure: &Failure) 
     })
 }
 
-/// The code with which a command fails. INFO does not link the two, so it must be the only code, or the only one with that rate.
+/// Finds the error code with which a command fails. INFO does not link codes to commands, so a code is returned only if it is the only
+/// code, or the only code whose rate matches the command's error rate.
 pub(super) fn find_code_of(command: &CommandRates, rates: &RequestRates) -> Option<&'static str> {
     let matching = rates.own_errors().filter(|(_, rate)| are_equal(*rate, command.failed));
     find_only_code(rates).or(matching.exactly_one().ok().map(|(code, _)| code))

@@ -1,5 +1,5 @@
-//! Builds the finding about the requests that fail on a node, with their cause as far as it is known. `trackers::requests` has
-//! judged them; the three checks that report them differ only in how much harm they need.
+//! Builds the finding about the requests that fail on a node, with their cause as far as it is known. `trackers::requests` has assigned an
+//! `ErrorLevel` to the errors. The three checks that report such errors differ only in the level that they report.
 
 use super::failing_request_sentences::{
     describe_errors, describe_logins, find_code_of, find_main_command, list_failing_commands,
@@ -10,7 +10,7 @@ use rce_cluster::model::command_kinds::format_command;
 use rce_cluster::model::formats::{format_number, format_rate};
 use rce_trackers::requests::{ErrorLevel, Failure, NodeRequests, RequestErrors, RequestRates};
 
-/// Seconds from which the age of a problem is worth naming.
+/// The minimum duration of errors, in seconds, for the finding to mention it.
 const MIN_AGE: f64 = 10.0;
 
 pub(in crate::checks) fn find_requests<'a>(
@@ -25,7 +25,7 @@ pub(super) fn find_request_rates<'a>(context: &Context<'a>, node: Node<'_>) -> O
     find_requests(context, node)?.recent.as_deref()
 }
 
-/// Evaluates a node for a check that reports this much harm.
+/// Returns a finding if the requests of a node fail at an `ErrorLevel` that `is_reported` accepts.
 pub(super) fn evaluate_requests<'a>(
     context: &Context<'a>,
     node: Node<'a>,
@@ -40,7 +40,7 @@ pub(super) fn evaluate_requests<'a>(
     }
 }
 
-/// Returns why no check of errors can be clear: an owner has stopped counting its errors, and the other nodes do not show them.
+/// Returns why checks of errors are unknown, if a slot owner has stopped counting its errors after too many different error codes.
 pub(super) fn find_uncounted_errors(context: &Context<'_>) -> Option<String> {
     let mut owners = context.replying_nodes().filter(|node| node.member.owns_slots());
     let node = owners.find(|node| node.snapshot.has_stopped_counting_errors())?;
@@ -109,7 +109,7 @@ fn build_finding<'a>(
         .with_optional_evidence("usually_successful", usual.map(PerSecond))
 }
 
-/// Names the situation by the code and the command that fail most.
+/// Sets the situation of a finding and appends the likely cause, based on the error code and the command that fail most often.
 fn add_cause<'a>(
     context: &Context<'a>,
     mut finding: Finding,

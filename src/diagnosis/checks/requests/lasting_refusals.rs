@@ -1,5 +1,5 @@
-//! Requests that a node keeps refusing because of its state, and for which `commands_refused` does not page. Loading and syncing
-//! are normal work only while applications do not notice them.
+//! Reports requests that a node keeps refusing because of its state, such as LOADING or BUSY, if `commands_refused` does not page for them.
+//! Loading and syncing are normal, but become a problem when applications get errors from them.
 
 use super::failure_causes::find_requests;
 use super::refusal_rates::list_paged_refusals;
@@ -8,7 +8,8 @@ use crate::checks::prelude::*;
 use rce_cluster::model::formats::format_number;
 use rce_cluster::model::time::MonotonicTime;
 
-/// Seconds for which the recent rates must show refusals. A single refusal stays in the recent rates for 15 to 20 seconds.
+/// The seconds for which refusals must last before they are reported. A single refusal stays in the recent rates for 15 to 20 seconds, and
+/// must not be enough.
 const MIN_SECONDS: f64 = 24.0;
 
 struct LastingRefusals {
@@ -20,7 +21,8 @@ struct LastingRefusals {
     since: MonotonicTime,
 }
 
-/// Finds the refusals of a node that send no page. Other checks report a shard without a working primary.
+/// Finds the ongoing refusals of a node for which `commands_refused` does not page. Returns `None` if the shard has no working primary,
+/// because other checks report that.
 fn find_refusals(context: &Context<'_>, node: Node<'_>) -> Option<LastingRefusals> {
     let view = context.view;
     let requests = find_requests(context, node)?;
@@ -36,7 +38,7 @@ fn find_refusals(context: &Context<'_>, node: Node<'_>) -> Option<LastingRefusal
         return None;
     }
 
-    // After an outage, the rates still have its refusals for a moment.
+    // The recent rates still contain refusals for a moment after an outage, so the node's current state must confirm them.
     let has_ended = match code {
         "CLUSTERDOWN" => !view.find_signs(node.member).is_refusing,
         _ => node.member.is_primary() && code != "BUSY",

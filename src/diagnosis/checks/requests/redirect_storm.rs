@@ -65,7 +65,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
 
 /// Whether the shard of a node has changed so recently that clients may still have the slot map from before.
 fn are_clients_adapting(context: &Context<'_>, node: Node<'_>) -> bool {
-    // A longer hold delays the alert, and must not hide the finding.
+    // The grace period is at most the default hold, so that a longer configured hold delays only the alert, and not the finding.
     let time_to_adapt = context.find_hold(&CHECK).min(CHECK.hold);
     matches!(last_redirecting_change(context, &node.member.shard), Seen { age, .. } if age < time_to_adapt.as_secs_f64())
 }

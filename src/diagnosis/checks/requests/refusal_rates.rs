@@ -11,7 +11,8 @@ const REFUSALS: [(&str, &str, bool); 4] = [
     ("NOREPLICAS", "replicas_are_missing", true),
 ];
 
-/// The codes for which a node pages, each with its situation. A replica pages only while its primary does not serve either.
+/// Lists the error codes for which `commands_refused` pages on this node, each with its situation. A slot owner pages for all codes. Any
+/// other node pages only for CLUSTERDOWN, and only while it has no primary that serves clients.
 pub(super) fn list_paged_refusals(
     context: &Context<'_>,
     node: Node<'_>,
@@ -25,8 +26,8 @@ pub(super) fn list_paged_refusals(
     rows.map(|(code, situation, _)| (code, situation))
 }
 
-/// Commands of clients per second that got an error with this code. PINGs get MISCONF, too, so that rate
-/// is known only in a poll with the counts by command.
+/// Returns the client commands per second that got the error `code` since the previous reply. MISCONF also refuses PINGs, which must be
+/// subtracted, so its rate is known only in a poll that has read the counts by command.
 pub(in crate::checks) fn rate_of_refusals(context: &Context<'_>, node: Node<'_>, code: &str) -> Option<f64> {
     match context.new_errors(node, code)? {
         (1.., _) if code == "MISCONF" => {

@@ -144,7 +144,7 @@ fn evaluate_minimum_of_cluster(context: &Context<'_>) -> Option<CheckState> {
     }
 }
 
-/// Reports too few successful requests per second. The steps send their test to the `tested` nodes.
+/// Returns a finding if fewer than `minimum` requests per second succeed. The steps of the finding test the `tested` nodes.
 fn compare_with_minimum<'a>(
     subject: Subject,
     place: &str,
@@ -169,7 +169,7 @@ fn compare_with_minimum<'a>(
         .into()
 }
 
-/// The primaries whose requests have almost stopped without errors.
+/// Builds the note about primaries whose requests have almost stopped, although there are no errors.
 pub(in crate::checks) fn note_stopped_requests(context: &Context<'_>) -> Option<Note> {
     let mut stopped = Vec::new();
     let mut before = 0.0;
@@ -180,7 +180,7 @@ pub(in crate::checks) fn note_stopped_requests(context: &Context<'_>) -> Option<
         else {
             continue;
         };
-        // `node_slow` reports a fall that slow replies explain.
+        // If slow replies explain the drop in requests, `node_slow` reports it instead.
         let slow_replies = context.history.loads.get(node.index).and_then(|load| load.slow_replies);
         if slow_replies.is_some_and(|slow| slow.fall.is_some()) {
             continue;

@@ -1,6 +1,8 @@
-//! Measures the slots without service, and the requests that have failed since the previous poll. The records of incidents and the
-//! totals of unserved time add them up. The impact of a finding waits until a fault is certain, and averages over a window. A record
-//! needs the poll in which the failures began and ended.
+//! Measures the unserved slots, and the requests that have failed since the previous poll. Incident records and the totals of unserved time
+//! add up these figures.
+//!
+//! The impact of a finding cannot be used for that: it waits until a fault is certain and averages over a window, while a record needs the
+//! exact polls in which the failures began and ended.
 
 mod counted;
 
@@ -15,13 +17,14 @@ use rce_cluster::model::gap_reason::GapReason;
 use rce_cluster::model::slots::SLOT_COUNT;
 use rce_trackers::requests::RateBeforeFault;
 
-/// Usual requests between two polls below which chance explains that many of them are missing.
+/// The minimum number of requests that a node usually gets between two polls, for a drop to count. With fewer, it may be chance.
 const MIN_COMPARED_REQUESTS: f64 = 30.0;
 
-/// If less than this share of the commands are certainly whole requests, the record names scripts as the reason for its wide limits.
+/// If less than this share of the commands are certainly whole requests, the incident record names scripts as the reason why its estimate
+/// has a wide range.
 const MIN_REQUEST_SHARE: f64 = 0.85;
 
-/// Returns the failures in this poll; `None` if it shows nothing about them.
+/// Measures what has failed for clients since the previous poll. Returns `None` if this poll cannot tell.
 pub fn measure_failures(context: &Context<'_>) -> Option<ClientFailures> {
     if context.view.is_blind() {
         return None;
@@ -55,7 +58,7 @@ pub fn measure_failures(context: &Context<'_>) -> Option<ClientFailures> {
     let unassigned = if is_formed { unassigned } else { SlotSet::new() };
     add_slots(&mut all, &owners, &unassigned);
     if !unassigned.is_empty() {
-        // Clients that find no owner for a slot send nothing.
+        // Clients send no requests for a slot without an owner, so no server can count these failures.
         all.is_uncounted |= owners.is_empty() || (!all.is_total && all.wanted > 0.0);
     }
 
@@ -64,7 +67,8 @@ pub fn measure_failures(context: &Context<'_>) -> Option<ClientFailures> {
     (all.is_confirmed || !shows_nothing).then_some(all)
 }
 
-/// What has failed if no node was running before this poll; `None` if the previous poll has reached one.
+/// Estimates the failures under the assumption that the whole cluster was down before this poll. Returns `None` if the previous poll
+/// reached a node.
 pub fn assume_total_outage(context: &Context<'_>) -> Option<ClientFailures> {
     if context.previous.view.as_ref().is_some_and(|previous| previous.count_reachable() > 0) {
         return None;
@@ -80,7 +84,7 @@ pub fn assume_total_outage(context: &Context<'_>) -> Option<ClientFailures> {
     Some(ClientFailures { wanted: all.assumed, ..all })
 }
 
-/// Counts each slot without service once. A slot with two owners is served if one of them runs.
+/// Adds the unserved slots to `all`, each slot once. A slot with two owners counts as served if one of them runs.
 fn add_slots(all: &mut ClientFailures, owners: &[ServingNode<'_>], unassigned: &SlotSet) {
     all.down.add_slots(GapReason::NoOwner, unassigned.len());
     if owners.iter().all(|owner| owner.service == NodeService::Running) {
@@ -126,7 +130,8 @@ fn add_owner(context: &Context<'_>, all: &mut ClientFailures, owner: &ServingNod
     }
 }
 
-/// Adds the reads on a replica. If only the replica is down, its clients may read from the primary.
+/// Adds the successful and failed reads of a replica to `all`. If the replica is down but its primary is not, its reads count only as
+/// possibly failed, because clients may read from the primary instead.
 fn add_replica(
     context: &Context<'_>,
     all: &mut ClientFailures,
@@ -148,8 +153,8 @@ fn add_replica(
     }
 }
 
-/// Estimates the requests per second that are missing if only `successful` commands per second succeed. Notes in `all` that the
-/// figure rests on the rate before the fault.
+/// Estimates the missing requests per second, as the rate `before` the fault minus the `successful` rate. Records in `all` that the figure
+/// is an estimate.
 fn assume(all: &mut ClientFailures, before: Option<RateBeforeFault>, successful: f64) -> Limited {
     let Some(RateBeforeFault { low, likely, high, request_share, .. }) = before else {
         return Limited::default();
@@ -170,8 +175,9 @@ fn measure_successful(node: &ServingNode<'_>) -> f64 {
     node.requests.since_last_reply.map(|(rate, _)| rate).or(recent).unwrap_or(0.0)
 }
 
-/// Adds the errors of an owner. Requests that hang or do not arrive get no error, so the missing ones count. But they count only
-/// next to a second sign: applications may have less to do.
+/// Adds the failed requests of a slot owner that replies. Requests that hang or do not arrive get no error, so a drop in successful
+/// requests counts as failures, too. That needs a second sign, such as paused writes or refused logins, because applications may simply
+/// have less to do.
 fn add_replying_owner(
     context: &Context<'_>,
     all: &mut ClientFailures,
@@ -217,7 +223,7 @@ fn refuses_new_clients(context: &Context<'_>, owner: &Member) -> bool {
     find_refusal(context, owner).is_some() || find_wrong_address(context, owner).is_some()
 }
 
-/// Adds what has ended since the previous poll: a failover, a pause, or a restart that no poll has shown.
+/// Adds the outages that have ended since the previous poll: a failover, a pause, or a restart that no poll has seen.
 fn add_past_gaps(context: &Context<'_>, all: &mut ClientFailures, owners: &[ServingNode<'_>]) {
     let history = context.history;
     let now = context.view.polled_at;
@@ -254,7 +260,8 @@ fn add_past_gaps(context: &Context<'_>, all: &mut ClientFailures, owners: &[Serv
     all.blocked.extend(ended);
 }
 
-/// Adds the measured time of the new stalls. Missed polls stand for a part of that time, or for too much.
+/// Adds the stalls that were measured since the previous poll. The time that missed polls have already counted is subtracted, so the
+/// correction can be negative.
 fn add_stalls(context: &Context<'_>, all: &mut ClientFailures, owners: &[ServingNode<'_>]) {
     let are_missing_counted = all.failed.missing > 0.0;
     for stalled in &context.history.service.stalled {
@@ -269,7 +276,7 @@ fn add_stalls(context: &Context<'_>, all: &mut ClientFailures, owners: &[Serving
         let Some(owner) = owners.iter().find(|owner| owner.member.slots == stalled.slots) else { continue };
         let before = if seconds > 0.0 { find_rate_before_fault(context, owner.requests) } else { None };
         if stalled.long.is_empty() {
-            // Only the timeout of a client decides whether a short stall makes its request fail.
+            // A request fails in a short stall only if its client times out, so these requests only raise the upper estimate.
             all.failed.margin += before.map_or(0.0, |before| before.high * seconds);
         } else if !are_missing_counted {
             let lost = assume(all, before, 0.0);

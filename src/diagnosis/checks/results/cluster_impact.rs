@@ -42,7 +42,8 @@ impl Context<'_> {
     }
 }
 
-/// The slots of the owners with this service. A slot with two owners is served if one of them runs, or may do so.
+/// Returns the slots of the owners that are in the state `service`. A slot is left out if it has another owner that is running or only
+/// silent.
 fn join_slots(owners: &[ServingNode<'_>], service: NodeService) -> SlotSet {
     let own = SlotSet::union_of(owners.iter().filter(|it| it.service == service).map(|it| &it.member.slots));
     if own.is_empty() {
@@ -52,7 +53,8 @@ fn join_slots(owners: &[ServingNode<'_>], service: NodeService) -> SlotSet {
     own.difference(&SlotSet::union_of(serving.map(|it| &it.member.slots)))
 }
 
-/// All commands on the `failing` slots fail. Of the others, those fail that their nodes show as failed or missing.
+/// Computes the share of failing commands in the whole cluster. All commands on the `failing` slots count as failed. For the other slots,
+/// the requests count that their nodes show as failed or missing.
 fn impact_with_failed_requests(
     context: &Context<'_>,
     failing: &SlotSet,
@@ -117,10 +119,10 @@ fn measure_failed_requests(
     let counted = requests.measure_counted_failures(rates);
     let before = find_rate_before_fault(context, requests).map(|before| before.likely);
     let before = before.filter(|before| rates.successful < before * context.limits.fallen_requests_ratio);
-    // An application that cannot log in on one node may not get to the others.
+    // An application that cannot log in on one node may stop using the other nodes, so a drop there counts as failures, too.
     let is_locked_out = requests.is_locked_out() || (is_any_locked_out && before.is_some());
     if !loses_requests && !is_locked_out {
-        // Requests that have stopped may fail before they reach the server.
+        // If requests have stopped without errors, they may fail before they reach the server, so the result is unknown.
         return (requests.stop.is_none() || counted > 0.0).then_some(counted);
     }
 
@@ -133,5 +135,5 @@ fn measure_failed_requests(
     (counted > 0.0).then_some(counted)
 }
 
-/// Share of the requests whose outcome may be unknown without making the failed share of the others unknown, too.
+/// The maximum share of requests with an unknown outcome for which the failed share of the cluster is still reported, as a lower limit.
 const MAX_UNKNOWN_SHARE: f64 = 0.1;

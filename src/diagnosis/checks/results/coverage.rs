@@ -5,8 +5,8 @@ use super::node_service::{NodeService, list_nodes};
 use crate::checks::impact::confirmed_uncovered_slots;
 use crate::checks::prelude::*;
 
-/// Returns the slots without a live owner, by reason. Without a majority of the voting primaries, such slots are reported, but
-/// their absence is not.
+/// Returns the slots without a live owner, by reason. Returns `None` instead of an empty result if no majority of the voting primaries
+/// replied, because full coverage is not proven then.
 pub fn find_uncovered_slots(context: &Context<'_>) -> Option<[(&'static str, SlotSet); 6]> {
     let mut uncovered = confirmed_uncovered_slots(context);
     if context.view.coverage.count_uncovered() > 0 {
@@ -15,7 +15,7 @@ pub fn find_uncovered_slots(context: &Context<'_>) -> Option<[(&'static str, Slo
         }
 
         let (mut owners, _) = list_nodes(context);
-        // A silent owner that only takes no new connection still serves the open ones.
+        // Slots do not count as uncovered if their owner is silent but not proven down: it may still serve its open connections.
         owners.retain(|it| it.signs.is_silent && it.service != NodeService::Down);
         let unproven = SlotSet::union_of(owners.iter().map(|owner| &owner.member.slots));
         let [_unassigned, with_owner @ ..] = &mut uncovered;

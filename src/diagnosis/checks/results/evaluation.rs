@@ -34,8 +34,8 @@ impl CheckResult {
         (self.severity, !self.check.hurts_clients)
     }
 
-    /// The order in which people get the results. Within a rank, keys that may have only one copy come first, and then the
-    /// problems of several nodes.
+    /// The sort key for showing results. Within a `rank`, results about the last copy of some keys come first, and then results about a
+    /// group of nodes.
     #[doc(hidden)]
     pub fn position(&self) -> impl Ord + use<> {
         let findings = self.state.findings();
@@ -91,7 +91,8 @@ fn evaluate_check(check: &Check, context: &Context<'_>) -> CheckState {
     }
 }
 
-/// Why a check cannot be clear: this poll alone shows a problem, and a node did not reply in the poll that would confirm it.
+/// For a check that needs two polls in a row, returns why it is unknown instead of clear: this poll alone shows a problem, and a node did
+/// not reply in the previous poll.
 fn find_unconfirmed_problem(check: &Check, context: &Context<'_>) -> Option<String> {
     let last = context.previous.view.as_ref()?;
     let node = context

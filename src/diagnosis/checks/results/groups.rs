@@ -1,7 +1,8 @@
-//! Makes one problem of the findings about nodes that are away together. The most urgent finding carries the summary and the steps.
+//! Merges the findings about nodes that failed or were cut off together into one problem, a group. The most urgent finding *carries* the
+//! group: it gets the summary and the steps for all of them.
 //!
-//! Each check decides which of its findings these nodes explain. A shard keeps its own steps if it has a further finding that guards a
-//! last copy, or that explains its failed nodes in another way.
+//! Each check decides which of its findings these nodes explain. A shard keeps its own steps if it has another finding that reports the
+//! last copy of some keys, or that explains its failed nodes in another way.
 
 mod nodes;
 mod roles;
@@ -16,7 +17,8 @@ use crate::checks::{
 };
 use rce_cluster::model::impact::Impact;
 
-/// The checks whose findings carry a group, the best first. The finding of another check carries a group only if it is more urgent.
+/// The checks whose findings can provide the summary and the steps of a group, in order of preference. A finding of another check does so
+/// only if it is more urgent.
 static CARRIERS: [&Check; 7] = [
     &SPLIT_BRAIN,
     &QUORUM_LOST,
@@ -27,7 +29,7 @@ static CARRIERS: [&Check; 7] = [
     &NODE_UNREACHABLE,
 ];
 
-/// Joins the findings of a poll. `impact` is what clients notice in the whole cluster.
+/// Merges the findings of a poll that are one problem into groups. `impact` is what clients notice in the whole cluster.
 pub fn group_findings(context: &Context<'_>, results: &mut [CheckResult], impact: Option<&[Impact]>) {
     if context.view.is_pasted {
         return;
@@ -82,7 +84,7 @@ fn join_group<'a>(
         return;
     }
 
-    // A finding about a fluctuating value may be held back later.
+    // The first finding will carry the group. Findings about fluctuating values come last, because they may be held back later.
     parts.sort_by_key(|(severity, check, it)| {
         (it.fluctuation.is_some(), *severity, find_rank(check).unwrap_or(usize::MAX))
     });
@@ -116,8 +118,8 @@ fn needs_own_steps(check: &Check, finding: &Finding) -> bool {
         || has_rare_repair
 }
 
-/// Whether the steps of the `carrier` fit the whole group. The steps for a lost quorum do, because they are about all primaries. So
-/// do the steps for an unreachable node while no peer misses the nodes, because it is enough to test one of them.
+/// Whether the ordinary steps of the check `carrier` repair the whole group. The steps for a lost quorum do, because they cover all
+/// primaries. So do the steps for an unreachable node while no peer flags the nodes, because it is enough to test one of them.
 fn has_steps_for_all(carrier: &Check, away: &AwayNodes<'_>) -> bool {
     let is_unnoticed = carrier.is(&NODE_UNREACHABLE) && away.list().all(|node| node.flagged_by == 0);
     is_unnoticed || (carrier.steps.restores_votes && away.view.coverage.conflicting.is_empty())

@@ -1,4 +1,5 @@
-//! Which alert inhibits which in Alertmanager. The routes are generated from these facts, and the exporter times its alerts by them.
+//! Defines which alert inhibits which in Alertmanager. The Alertmanager configuration is generated from these definitions, and the exporter
+//! uses them to decide when its alerts begin and end.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -7,7 +8,7 @@ use std::time::Duration;
 use crate::checks::{CHECKS, Check};
 use rce_cluster::model::finding::Severity;
 
-/// For how long an exporter without its state file continues the alerts of an earlier one. The rules read that far back.
+/// How far the alert rules look back, so that an exporter that has restarted without its state file continues the earlier alerts.
 pub const MAX_INHERITED_AGE: Duration = Duration::from_secs(6 * 3600);
 
 /// The shortest time for which a symptom may outlast its cause while the cluster recovers.
@@ -59,7 +60,7 @@ impl AlertLabels<'_> {
         self.check.explains_finding(self.shard, target.check, target.shard)
     }
 
-    /// Whether the alert of an effect is in the same shard, and on the same node if both checks are about their own nodes.
+    /// Whether the alert `effect` is in the same shard as this alert, and also on the same node if `compares_nodes` requires that.
     pub fn has_same_subject(self, effect: AlertLabels<'_>) -> bool {
         self.shard == effect.shard && (self.node == effect.node || !compares_nodes(self.check, effect.check))
     }

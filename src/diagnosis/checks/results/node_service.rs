@@ -1,4 +1,5 @@
-//! How each node serves its clients, by its signs. The impact of a cluster and the records of incidents both start from it.
+//! Classifies each node as running, paused, silent or down for its clients. The impact on the cluster and the incident records are both
+//! computed from that state.
 
 use crate::checks::connections::find_refusal;
 use crate::checks::prelude::*;
@@ -39,7 +40,7 @@ pub(super) fn list_nodes<'a>(context: &Context<'a>) -> (Vec<ServingNode<'a>>, Ve
     (owners, replicas)
 }
 
-/// Whether the clients of one shard may wait, or cannot log in. Such a client sends nothing to the other shards.
+/// Whether the clients of any shard may be waiting, or cannot log in. Such clients may send nothing to the other shards either.
 pub(super) fn is_any_stuck(owners: &[ServingNode<'_>]) -> bool {
     owners.iter().any(|owner| owner.service != NodeService::Running || owner.requests.is_locked_out())
 }
@@ -62,7 +63,8 @@ fn find_service(context: &Context<'_>, member: &Member, signs: &ServiceSigns) ->
         return NodeService::Running;
     }
 
-    // If most voters are silent and no peer misses them, only the exporter may be cut off.
+    // If most voting primaries are silent and no peer flags this node, the exporter itself may be cut off, so the node is not counted as
+    // down.
     let is_unnoticed = context.view.facts.has_gossip && member.flagged_by == 0 && !member.is_busy();
     let is_seen =
         context.view.count_reachable() > 0 && !(is_unnoticed && context.find_no_majority().is_some());

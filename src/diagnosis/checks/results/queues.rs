@@ -80,7 +80,8 @@ fn write_group_creation(context: &Context<'_>, key: &WatchedKey, group: &GoneGro
 
     let slot = compute_slot(key.name.as_bytes());
     let owner = context.view.owners().find(|owner| owner.slots.contains(slot))?;
-    // An application that chooses its ids may begin again with low ones in a new stream.
+    // Only ids that are timestamps can be continued. With its own ids, an application may begin with low ones again, so the group starts at
+    // 0.
     let time_id = group.last_delivered.filter(|id| id.to_seconds().is_some());
     let start = time_id.map_or_else(|| "0".to_owned(), |id| id.to_string());
 
@@ -130,7 +131,7 @@ fn note_unknown_lags(keys: &[WatchedKey]) -> Option<Note> {
     build_note("stream_lag_unknown", summary, &described)
 }
 
-/// Names each group for which there is a description, with its stream.
+/// Formats a line with the stream, the group and a description, for each consumer group for which `describe` returns a text.
 fn describe_groups(
     keys: &[WatchedKey],
     describe: impl Fn(&WatchedKey, &ConsumerGroup) -> Option<String>,

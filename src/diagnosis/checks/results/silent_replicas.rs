@@ -6,11 +6,11 @@ use crate::checks::prelude::*;
 use crate::checks::reachability::node_unreachable;
 use crate::checks::replication::replication_lag;
 
-/// Names the lag as the cause in the findings about replicas that do not reply in time.
+/// Marks `node_unreachable` for a replica that does not reply in time as a consequence of the `replication_lag` of that replica.
 pub(super) fn explain_by_lag(results: &mut [CheckResult]) {
     let Some(lag) = results.iter().find(|result| result.check.is(&replication_lag::CHECK)) else { return };
     let lags = lag.state.findings();
-    // A script that blocks a replica explains its lag. Two checks must not explain each other.
+    // If a lag has a cause itself, such as a script that blocks the replica, nothing is marked: two checks must not explain each other.
     if lags.iter().any(|finding| finding.caused_by.is_some()) {
         return;
     }

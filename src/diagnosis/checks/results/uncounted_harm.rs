@@ -7,7 +7,8 @@ use crate::checks::prelude::*;
 use rce_cluster::model::impact::{Effect, Impact};
 use rce_trackers::load::NodeLoad;
 
-/// Returns the harm next to the `impact` on the whole cluster. `loads` is by index of the member.
+/// Returns the harm to clients that `impact` does not show; `Nothing` if `impact` already shows failing commands. `loads` is indexed like
+/// the members of the view.
 pub fn find_uncounted_harm(
     results: &[CheckResult],
     impact: &[Impact],

@@ -51,10 +51,10 @@ fn note_denials(context: &Context<'_>) -> Option<Note> {
     Some(Note { code: "watched_keys_denied", content: refused.describe(summary), shell_commands })
 }
 
-/// The rules of each `ACL SETUSER` that is needed.
+/// Returns the ACL rules that the user lacks, as one list for each `ACL SETUSER` command.
 ///
-/// If the user may use all keys, a server refuses a rule for a key, and with it all other rules of that command. While `TYPE` is denied,
-/// no reply shows which keys the user has. The rules for the keys then get a command of their own.
+/// If the user may already use all keys, a server refuses a rule for a key, and with it the whole command. While `TYPE` is denied, no reply
+/// shows which keys the user may use. So the rules for the keys then go into a separate command.
 fn list_grants(view: &ClusterView, refused: &Refused<'_>) -> Vec<Vec<String>> {
     let is_everywhere = |feature| view.members.iter().all(|it| it.has_feature(feature) != Some(false));
     let support = AclSupport {
@@ -90,8 +90,8 @@ fn write_grant(context: &Context<'_>, user: &str, rules: &[String]) -> Option<St
     Some(format_redis_cli_cluster(context, "call", node, &command))
 }
 
-/// Returns the note that the servers lack a command. Servers without `ASKING` or `CLIENT NO-TOUCH` have no remedy, and still give all
-/// metrics.
+/// Builds the note that the servers lack a command for reading watched keys. A missing `ASKING` or `CLIENT NO-TOUCH` is not reported,
+/// because it has no remedy and all metrics still work.
 fn note_missing_commands(keys: &[WatchedKey]) -> Option<Note> {
     let refused = Refused::find(keys, |refusal| !refusal.is_denied() && refusal.command.reads_key())?;
     let summary = format!(
@@ -193,7 +193,7 @@ pub(super) fn format_name(key: &WatchedKey) -> String {
     format!("{:?}", key.name)
 }
 
-/// Some refusals, and the keys that have them.
+/// The refused commands of one kind, and the watched keys for which they were refused.
 struct Refused<'a> {
     keys: Vec<&'a WatchedKey>,
     refusals: Vec<&'a KeyRefusal>,
@@ -211,7 +211,7 @@ impl<'a> Refused<'a> {
         Some(Self { refusals: refusals.collect(), keys })
     }
 
-    /// The content of a note, with the keys and with what each refused command costs.
+    /// Builds the content of a note: the names of the keys, and the effect of each refused command.
     fn describe(&self, summary: String) -> Finding {
         let is_refused = |command: &KeyCommand| self.refusals.iter().any(|it| it.command == *command);
         let rows = KeyCommand::ALL.into_iter().filter(is_refused).map(KeyCommand::definition);

@@ -1,4 +1,4 @@
-//! Turns a call of `repair` into the words of a shell, and reads it from them.
+//! Converts a call of `repair` into a shell command line, and parses such a line.
 
 use std::cell::RefCell;
 use std::path::Path;
@@ -21,7 +21,7 @@ impl Repair {
         Self::from_arg_matches(&matches.ok()?).ok()
     }
 
-    /// The word `repair`, the operation with its arguments, and the seeds.
+    /// Writes the call as a command line: the word `repair`, the operation with its arguments, and the seeds.
     pub fn to_command_line(&self) -> String {
         let mut line = Line(vec!["repair".to_owned()]);
         self.operation.write(&mut line);
@@ -83,13 +83,13 @@ impl Operation {
     }
 }
 
-/// Quotes a value, unless only its commas would need that.
+/// Quotes a value for the shell. A comma-separated list of plain words stays unquoted.
 fn quote_list(value: &str) -> String {
     let is_plain = value.split(',').all(|part| quote_for_shell(part) == part);
     if is_plain { value.to_owned() } else { quote_for_shell(value).into_owned() }
 }
 
-/// Words for a shell.
+/// The words of a command line, already quoted for the shell.
 struct Line(Vec<String>);
 
 impl Line {

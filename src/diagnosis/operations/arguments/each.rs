@@ -1,4 +1,5 @@
-//! The flag `--each`, with which one call stands for several. An argument then has one value for each of them, or one for all.
+//! Implements `--each`, with which one call of `repair` stands for several. An argument is then a comma-separated list with one value per
+//! call, or a single value for all calls.
 
 use std::path::PathBuf;
 
@@ -51,7 +52,7 @@ impl Repair {
             }
         }
 
-        // A node whose shard is not known rejoins at each possible primary, and only one of these calls saves it.
+        // Calls for the same node may share a file: a node of an unknown shard rejoins at each possible primary, and is saved only once.
         let files =
             calls.iter().filter_map(|call| Some((call.operation.find_written_file()?, call.name_subject())));
         if has_duplicates(files.sorted().dedup().map(|(file, _)| file)) {
@@ -62,7 +63,7 @@ impl Repair {
         Ok(calls)
     }
 
-    /// One call that stands for all of these; `None` unless they differ only in their nodes and files.
+    /// Merges `calls` into one call with `--each`. Returns `None` unless they differ only in their nodes and files.
     pub(crate) fn join(calls: &[Self]) -> Option<Self> {
         let [first, _, ..] = calls else { return calls.first().cloned() };
         if !calls.iter().all(|call| call.can_join(first)) {
@@ -84,8 +85,8 @@ impl Repair {
             && self.with_varying([]).operation == other.with_varying([]).operation
     }
 
-    /// Whether these calls may run at the same time. Elections would divide the votes, and a rejoin would end the hold that another
-    /// one needs.
+    /// Whether these calls may run at the same time. Promotions may not, because parallel elections would split the votes. Calls that share
+    /// a node may not either, except for restores: one rejoin would end the hold that another rejoin needs.
     pub fn can_run_together(calls: &[Self]) -> bool {
         match calls.first().map(|call| &call.operation) {
             Some(Operation::Promote(_)) => false,

@@ -9,9 +9,9 @@ use rce_cluster::parse::{is_slot_range, parse_slot_range};
 const WITHOUT_LOGIN: &str =
     "wanted an address without a login: let repair ask for it, or put the password into REDISCLI_AUTH";
 
-/// Accepts the name of a node, but no address with a password. Later errors repeat the name.
+/// Parses the name of a node. An address with a password is refused, because later error messages would print it.
 pub(super) fn parse_node(text: &str) -> Result<String, String> {
-    // In a node table, a host name follows the comma. A further address must not be taken for one.
+    // In a node table, a host name follows the comma. So a list such as `a:1,b:1` must not be parsed as one address with a host name.
     let is_list = text.split_once(',').is_some_and(|(_, rest)| rest.contains(':') && !rest.contains('='));
     if !is_list && let Some(address) = Address::from_node_table(text) {
         return Ok(address.to_string());
@@ -39,7 +39,7 @@ pub(super) fn parse_source(text: &str) -> Result<String, String> {
     Ok(text.to_owned())
 }
 
-/// Accepts a path. A person can swap it with an address.
+/// Parses a path. An address with a password is refused here too, because a person may swap the arguments.
 pub(super) fn parse_path(text: &str) -> Result<PathBuf, String> {
     parse_source(text).map(PathBuf::from)
 }

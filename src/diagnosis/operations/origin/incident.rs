@@ -16,7 +16,7 @@ const LONGEST_INCIDENT: f64 = 24.0 * 3600.0;
 /// The seconds after the end of an incident in which a new hold counts as a repetition of its steps, and not as a new incident.
 const LONGEST_REPETITION: f64 = 600.0;
 
-/// How a node took part in its shard when it was saved.
+/// The replication state of a node at the time when its keys were saved.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct Circumstances {
@@ -26,14 +26,15 @@ pub(super) struct Circumstances {
     had_dead_link: bool,
     /// The run id of the node's primary.
     primary_process: String,
-    /// The partial syncs that this primary will have counted when all its absent replicas have returned once.
+    /// The value that `sync_partial_ok` of the primary will reach when each of its absent replicas has reconnected once.
     expected_partial_syncs: u64,
 }
 
 impl Circumstances {
     pub(super) fn from_member(view: &ClusterView, node: &Member) -> Self {
         let primary = view.primary_of(node).filter(|primary| primary.is_up());
-        // A replica that is cut off reports its link until `repl-timeout`. Its peers flag it by then, or the steps have set a hold.
+        // A cut-off replica reports its link as up until `repl-timeout`. So the link counts only if the primary confirms it and has no
+        // hold.
         let is_replicated =
             primary.is_some_and(|primary| primary.is_followed_by(node) && !primary.has_hold());
         let mut this = Self {
@@ -55,10 +56,10 @@ impl Circumstances {
     }
 }
 
-/// What `rejoin` records about a file when its node is a replica with a link again.
+/// The end of an incident. `rejoin` records it for a file when the saved node is a replica with a working link again.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct IncidentEnd {
-    /// The name of the link that the node had at the end of the incident.
+    /// The `name` of the node's replication link at the end of the incident. It changes with each new connection.
     pub link: String,
     /// Whether a full sync has deleted keys that the file may lack.
     pub has_missed_keys: bool,
@@ -75,7 +76,7 @@ impl IncidentEnd {
             return true;
         }
 
-        // A link outlasts a short freeze of its replica, so only the new hold shows such an incident.
+        // The link survives a short freeze of its replica, so such an incident shows only in a new hold.
         is_held && (self.is_restored || now.as_seconds() - self.ended_at as f64 > LONGEST_REPETITION)
     }
 }
@@ -108,7 +109,7 @@ impl Origin {
             return true;
         }
 
-        // The node had a working link at the save, so its primary had the same keys.
+        // The node had a working link at the save, so its primary had the same keys, and the incident began later.
         if self.was_linked && !self.circumstances.had_dead_link {
             return true;
         }
@@ -122,9 +123,10 @@ impl Origin {
         view.primary_of(node).is_some_and(|primary| self.is_outdated_by(primary))
     }
 
-    /// Whether the present primary of the saved node shows that the shard has gone on since the save.
+    /// Whether the saved node's current primary shows that the incident of the save is over: it has all saved writes, or it has counted
+    /// more partial syncs than the return of its replicas explains.
     fn is_outdated_by(&self, primary: &Member) -> bool {
-        // A partial sync repeats a flush, so the file may be the last copy.
+        // After a flush, the file may be the last copy of the keys, because a partial sync repeats the flush on the replica.
         if primary.has_run_flush() {
             return false;
         }

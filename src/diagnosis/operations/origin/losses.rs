@@ -1,4 +1,4 @@
-//! What has happened to a shard since a save.
+//! Detects whether a shard has lost its dataset since its keys were saved.
 
 use std::fmt;
 
@@ -11,7 +11,7 @@ use rce_cluster::shard::{count_keys_at_start, has_imported_keys, has_started_wit
 
 /// An event after a save in which a node of the saved shard has dropped its whole dataset.
 ///
-/// Fewer keys are no such event, because keys expire, move to other shards, and are deleted by clients.
+/// A lower number of keys does not count as a loss, because keys expire, move to other shards, and are deleted by clients.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Loss {
     /// The node has counted a flush since the save.
@@ -31,7 +31,8 @@ impl fmt::Display for Loss {
 }
 
 impl Origin {
-    /// Finds the loss of a primary since the save. Only a node whose counters are in the file can have one.
+    /// Finds out whether a primary was flushed or has restarted empty since the save. This needs its counters from the time of the save, so
+    /// the result is `None` if the file lacks them.
     pub fn find_loss(&self, owner: &Member) -> Option<Loss> {
         let now = Counters::from_member(owner)?;
 
@@ -46,15 +47,15 @@ impl Origin {
             return None;
         }
 
-        // The node has another process than at the save, so all that it has counted is newer.
+        // The node has restarted since the save, so any flush that it has counted happened after the save.
         if flushes > 0 {
             return Some(Loss::Flush);
         }
         self.has_started_without_dataset(owner).then_some(Loss::EmptyStart)
     }
 
-    /// Whether a primary is proven to have had no loss since the save. A restart leaves that open, because it resets the count of
-    /// flushes.
+    /// Whether a primary has certainly not lost its dataset since the save. After a restart this cannot be proven, because the count of
+    /// flushes is reset.
     pub fn is_kept_by(&self, owner: &Member) -> bool {
         let Some(now) = Counters::from_member(owner) else { return false };
         let Some(before) = self.find_counters(&now) else { return false };
@@ -77,26 +78,30 @@ impl Origin {
         self.counters.iter().any(|before| before.node == id || (before.node.is_empty() && is_saved_node))
     }
 
-    /// Whether a restarted node was empty for another reason than a file from after the save, such as that of a drained queue.
+    /// Whether a restarted node started empty because it lost its dataset. It does not count if the node loaded an empty file that is newer
+    /// than the save, as after a queue was drained.
     fn has_started_without_dataset(&self, node: &Member) -> bool {
         if count_keys_at_start(node) != Some(0) {
             return false;
         }
 
-        // A server that has loaded an RDB file continues the history of that file.
+        // A server that has loaded an RDB file continues the replication history of that file, so its offset shows whether the file is
+        // older.
         if !has_started_without_file(node) {
             return node.measure_missing(&self.replid, self.offset).is_some_and(|bytes| bytes > 0);
         }
 
-        // An empty RDB file without a history looks the same as a missing one.
+        // An empty RDB file without a replication history looks the same as a missing file, so servers that use only RDB files do not
+        // count.
         let persistence = node.snapshot_with_info().and_then(Persistence::from_snapshot);
         node.has_aof() || persistence == Some(Persistence::Nothing)
     }
 
-    /// Whether a server has replaced the saved keys by those of another history, so that the file may have their only copy.
-    /// A restart alone also begins another history. The keys of a linked replica were never the only copy.
+    /// Whether the server with this `info` has replaced the saved keys in a full sync, so that the file may be their only copy. A new
+    /// replication id alone does not prove that, because a restart changes the id, too. Always `false` if the saved node was a linked
+    /// replica, because its keys were never the only copy.
     pub fn is_replaced_on(&self, view: &ClusterView, info: &Info) -> bool {
-        // A full sync clears the previous replication id of a replica, so only its primary still shows that.
+        // A full sync clears a replica's previous replication id, so the nodes that share its current id are checked, too.
         let peers = view.members.iter().filter_map(Member::info);
         let mut peers = peers.filter(|peer| peer.text("master_replid") == info.text("master_replid"));
         if self.was_linked || self.is_in_history_of(info) || peers.any(|peer| self.is_in_history_of(peer)) {
@@ -107,7 +112,7 @@ impl Origin {
             return info.text("master_link_down_since_seconds") != Some("-1");
         }
 
-        // The server may have been promoted again after its full sync.
+        // The server is a primary, but may have been promoted after a full sync. A changed number of loaded keys shows that sync.
         let mut counters = view.members.iter().filter_map(Counters::from_member);
         let Some(now) = counters.find(|now| info.text("run_id") == Some(&now.run_id)) else { return false };
         self.find_counters(&now).is_some_and(|before| before.loaded_keys != now.loaded_keys)

@@ -1,7 +1,7 @@
 //! Which holds `rejoin --each` keeps for nodes that have not returned.
 //!
-//! The node tables do not show the shard of a failed primary that was replaced. So the pairs of node and `--primary` in a call can
-//! be wrong, and count for nothing here.
+//! The node tables do not show the shard of a failed primary that was replaced. So a call may pair a node with the wrong `--primary`, and
+//! these pairs are ignored here.
 
 use super::{is_outdated_primary, list_possible_holders};
 use rce_cluster::model::address::Target;
@@ -14,10 +14,10 @@ pub fn has_returned(view: &ClusterView, node: &Member) -> bool {
     node.is_up() && view.find_presence(node) == Presence::Connected && !is_outdated_primary(view, node)
 }
 
-/// The absent nodes that may need the hold of a server. `named` are the nodes of the call.
+/// Lists the absent nodes for which the hold on `holder` must stay. `named` are the nodes in the arguments of the call.
 ///
-/// If no named node has returned as a replica of that server, its hold was set for another node. Any former primary may be that
-/// node.
+/// If no named node has returned as a replica of `holder`, the hold was set for another node. So every absent former primary is considered,
+/// too.
 pub fn list_awaited_nodes<'a>(view: &'a ClusterView, named: &[NodeId], holder: &Target) -> Vec<&'a Member> {
     let has_its_node = named.iter().filter_map(|id| view.member(*id)).any(|node| {
         has_returned(view, node) && !node.is_primary() && list_possible_holders(view, node).contains(holder)
@@ -53,8 +53,9 @@ fn may_copy(view: &ClusterView, named: &[NodeId], node: &Member, holder: &Target
     !is_shard_known && !was_primary_throughout(view, named, holder)
 }
 
-/// Whether a holder cannot have replaced an absent primary. It reports no promotion, and a returned replica continues its history:
-/// under a hold, only a partial resync brings a link up.
+/// Whether `holder` was a primary during the whole incident, so that it cannot have replaced an absent primary. It must report no
+/// promotion, and one of the `named` replicas must be linked to it. Under a hold only a partial sync brings a link up, which proves that
+/// `holder` kept its replication history.
 fn was_primary_throughout(view: &ClusterView, named: &[NodeId], holder: &Member) -> bool {
     let mut returned = view.followers(holder.id).filter(|replica| named.contains(&replica.id));
     !holder.was_promoted() && returned.any(Member::is_link_up)

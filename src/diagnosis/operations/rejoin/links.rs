@@ -18,7 +18,7 @@ const LONGEST_TIME_TO_HOLD: u64 = 3600;
 pub struct ReplicaLink {
     /// The run id of the replica and the local address of its connection. Each new connection has another name.
     pub name: String,
-    /// The seconds since the replica has loaded its dataset. Its client for the primary keeps this age in a partial sync.
+    /// The seconds since the replica loaded its dataset. This is the `age` of its client for the primary, which a partial sync keeps.
     dataset_age: u64,
     /// The seconds since the primary has accepted the connection.
     connection_age: Option<u64>,
@@ -39,7 +39,7 @@ impl ReplicaLink {
         Some(Self { name: format!("{run_id} {address}"), dataset_age: read_age(of_replica)?, connection_age })
     }
 
-    /// Whether the replica had its dataset before this connection began.
+    /// Whether the link was resumed by a partial sync, which shows in a dataset that is older than the connection.
     pub fn is_resumed(&self) -> bool {
         self.connection_age.is_some_and(|age| age + AGE_TOLERANCE < self.dataset_age)
     }
@@ -77,7 +77,7 @@ impl Protection {
     }
 }
 
-/// The primary that needs a hold at once, because this node is about to copy it and has keys of its own.
+/// Returns the primary of `node` if it needs a hold at once: `node` is about to get a full sync from it, and may have keys of its own.
 pub fn find_primary_to_hold<'a>(view: &'a ClusterView, node: &'a Member) -> Option<&'a Member> {
     if node.link().is_none() || is_linked(view, node) || !may_lose_keys(view, node) {
         return None;
@@ -87,8 +87,8 @@ pub fn find_primary_to_hold<'a>(view: &'a ClusterView, node: &'a Member) -> Opti
 
 /// Describes the keys that a former primary has deleted before it became a replica; `None` if nothing shows that.
 ///
-/// After a reshard, its slots are in several shards. It deletes the keys of each slot that it finds in another shard, and follows the
-/// owner of its last slots. `successor` is the primary that it was expected to follow.
+/// After a reshard, the node's former slots can be in several shards. When it returns, it follows the owner of the last of these slots, and
+/// deletes its keys in the others. `successor` is the primary that it was expected to follow.
 pub fn describe_keys_deleted_with_slots(
     view: &ClusterView,
     node: &Member,
@@ -143,7 +143,8 @@ pub fn describe_sync_without_hold(
     Some(format!("{node} has copied {primary} in a full sync {age} ago, and no hold has stopped that sync."))
 }
 
-/// Whether no counter rules a full sync out. The ages cannot do that for a replica that has just restarted, or has been a primary.
+/// Whether the counters of `node` and `primary` allow that a full sync has happened. The ages of the link are not enough: after a restart
+/// or a demotion, a partial sync looks like a full one there.
 fn may_have_had_full_sync(node: &Member, primary: &Member) -> bool {
     // A full sync clears the former replication id.
     if node.replication().is_some_and(|replication| replication.second_offset.is_some()) {
@@ -153,14 +154,14 @@ fn may_have_had_full_sync(node: &Member, primary: &Member) -> bool {
         return false;
     }
 
-    // A snapshot counts as input, and does not go into the backlog.
+    // The RDB file of a full sync counts as replication input but does not go into the backlog, so the input must exceed the backlog.
     match (read_counter(node, "total_net_repl_input_bytes"), read_counter(node, "repl_backlog_histlen")) {
         (Some(received), Some(in_backlog)) => received > in_backlog,
         _ => true,
     }
 }
 
-/// Whether a primary was promoted, or has started after a replica. Otherwise it has all writes that the replica ever had.
+/// Whether a primary may lack writes that its replica had, because it was promoted or has started later than the replica.
 fn has_new_history(primary: &Member, replica: &Member) -> bool {
     let uptimes = read_counter(primary, "uptime_in_seconds").zip(read_counter(replica, "uptime_in_seconds"));
     primary.was_promoted() || uptimes.is_some_and(|(own, other)| own + 2 * AGE_TOLERANCE < other)

@@ -18,7 +18,7 @@ pub(super) fn describe_absent_nodes(view: &ClusterView, concerned: &[&Member]) -
     ))
 }
 
-/// What a person can do after any refusal.
+/// Writes the advice that follows every refusal: run `check` again, and what to do if it prints the same command.
 pub fn advise_after_refusal(view: &ClusterView) -> String {
     let absent = Vec::from_iter(view.members.iter().filter(|node| is_absent(view, node)));
     let fallback = if absent.is_empty() {

@@ -31,7 +31,7 @@ pub struct Request {
 /// Where the keys of a primary are, in all its databases.
 #[derive(Clone, Debug, Default)]
 pub struct KeyPlaces {
-    /// The slots in which the primary shows keys. The slots that it owns in the tables of most nodes may be missing here.
+    /// The slots in which the primary has visible keys. Slots that most node tables assign to this primary may be left out.
     pub slots: SlotSet,
     /// Number of keys that the primary shows in no slot. Redis 8.4 and later hide the keys of slots that a node does not own.
     pub hidden: u64,
@@ -123,7 +123,8 @@ pub fn decide_alone(node: &Server, slots: &SlotSet, has_ranges: bool) -> Decisio
     Ok(Plan::new(summary, Vec::from_iter(command), ()))
 }
 
-/// The requested slots, without those that a working primary has taken over from `--from`.
+/// Returns the requested slots that still need an owner, without those that a working primary has taken over. Stops if none are left, or if
+/// the slots have an owner that the call must not replace.
 fn find_wanted_slots(view: &ClusterView, request: &Request) -> Result<SlotSet, Stop> {
     let mut wanted = request.slots.clone();
     let mut serving = Vec::new();
@@ -140,7 +141,7 @@ fn find_wanted_slots(view: &ClusterView, request: &Request) -> Result<SlotSet, S
 
         let taken = owner.slots.intersection(&request.slots);
         let is_working = find_liveness(view, owner) == Liveness::Replying;
-        // After a failover, the node of `--to` follows the one that has got its slots.
+        // If the node of `--to` has become a replica of this owner in a failover, the slots are already in the right shard.
         let is_wanted =
             request.to.is_none_or(|id| view.member(id).is_some_and(|it| it.primary == Some(owner.id)));
         if is_working && (from.is_some() || is_wanted) {
@@ -174,8 +175,8 @@ fn has_lost_to_heir(view: &ClusterView, request: &Request, claimant: &Member, sl
     heir.config_epoch > claimant.config_epoch && slots.difference(&heir.slots).is_empty()
 }
 
-/// Chooses the new owner of the slots: the node of `--to`, or else the only primary with keys in the slots, or else the primary that lacks
-/// these slots. No other node may have keys in the slots, because clients would not find them.
+/// Chooses the new owner of the slots: the node of `--to`, or else the only primary with keys in the slots, or else the owner of the
+/// adjacent slots whose share is too small. No other node may have keys in the slots, because clients would not find them.
 fn choose_heir(
     view: &ClusterView,
     request: &Request,
@@ -183,7 +184,7 @@ fn choose_heir(
     census: &Census,
 ) -> Result<NodeId, Stop> {
     let named = request.to.and_then(|id| view.member(id));
-    // A replica that takes over in a shard without slots claims only those of its keys.
+    // A replica that is promoted in a shard without slots claims only the slots of its keys, so it may own a part of `slots` already.
     let has_begun = named.is_some_and(|heir| heir.was_promoted() && !heir.slots.is_disjoint(slots));
     let slots = &named.map_or_else(|| slots.clone(), |heir| slots.difference(&heir.slots));
     if let Some(heir) = named
@@ -211,7 +212,8 @@ fn choose_heir(
         showing.append(&mut hiding);
     }
 
-    // A slot in which several nodes have keys can go to only one of them.
+    // A slot in which several nodes have keys can go to only one of them. So a node is no obstacle if the node of `--to` has keys in all of
+    // the same slots.
     let shared = request.to.and_then(|id| census.get(&id)).map(|places| &places.slots);
     let has_only_shared = |member: &Member| {
         let own = census[&member.id].slots.intersection(slots);

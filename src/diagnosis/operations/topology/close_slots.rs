@@ -1,4 +1,5 @@
-//! Decides which open slots are finished, and which marks are only removed.
+//! Decides how `repair close-slots` ends a migration: by finishing it, or by removing its marks. A *mark* is the migrating or importing
+//! state of a slot on one node.
 
 use std::time::Duration;
 
@@ -29,7 +30,7 @@ pub fn find_overflow(view: &ClusterView, target: &Member, bytes: u64) -> Option<
     (memory.measure_room()? < bytes).then_some(Overflow::from_info(target, memory, target.info()?))
 }
 
-/// Whether a node has open slots, or is named in those of an owner. [`decide_keep`] needs the keys of these nodes.
+/// Whether `node` has open slots, or is the peer in an open slot of `owner`. [`decide_keep`] needs the key counts of these nodes.
 pub fn is_involved(view: &ClusterView, owner: NodeId, node: &Member) -> bool {
     let mut named = view.member(owner).into_iter().flat_map(list_marks);
     list_marks(node).next().is_some() || named.any(|mark| mark.peer == node.id)
@@ -49,7 +50,8 @@ fn find_primary(view: &ClusterView, id: NodeId) -> Result<&Member, Stop> {
     Ok(node)
 }
 
-/// The primary that stands for the node in a mark. After a failover, a mark still names the former primary of the shard.
+/// Returns the current primary in the shard of `peer`, the node that an open slot names. After a failover, the open slot still names the
+/// former primary.
 fn find_receiver(view: &ClusterView, peer: NodeId) -> Option<&Member> {
     let peer = view.member(peer)?;
     if let Some(primary) = view.primary_of(peer) {
@@ -65,7 +67,7 @@ fn write_setslot(node: &Member, slot: u16, change: &str) -> Option<NodeCommand> 
     Some(NodeCommand::new(node.replies_at()?, &format!("CLUSTER SETSLOT {slot} {change}")))
 }
 
-/// Whether a node serves again as soon as it learns who owns the slots that it imports.
+/// Whether a node refuses commands only because it does not know the current owners of the slots that it imports.
 fn lacks_only_hidden_owners(view: &ClusterView, node: &Member) -> bool {
     let hidden = SlotSet::from_slots(find_hidden_owners(view, node).into_iter().map(|(slot, _)| slot));
     !hidden.is_empty()
@@ -73,9 +75,10 @@ fn lacks_only_hidden_owners(view: &ClusterView, node: &Member) -> bool {
         && view.find_presence(node) == Presence::Connected
 }
 
-/// Decides how to finish the migration from an owner to a target. The terms are the slots whose keys move. The commands mark these
-/// slots on both nodes, so that clients find all keys, and remove the marks of slots that have arrived. A node that has missed the
-/// failover of a source first learns its new primary.
+/// Decides how to finish the migration from `owner` to `target`. The `terms` of the plan are the slots whose keys must still move.
+///
+/// The commands set these slots to importing and migrating, so that clients find all keys, and close the slots that the target owns
+/// already. A node that has missed the failover of a source is first told the new owner.
 pub fn decide_move(view: &ClusterView, owner: NodeId, target: NodeId) -> Decision<SlotSet> {
     if owner == target {
         return Err(Stop::Refuse("The owner and the target are the same node.".to_owned()));
@@ -117,7 +120,7 @@ pub fn decide_move(view: &ClusterView, owner: NodeId, target: NodeId) -> Decisio
         return Err(Stop::Wait(format!("{node} reports that the cluster is down, so no key can move.")));
     }
 
-    // With the id of the target, this command would make the owner delete its keys.
+    // Tells both nodes the current owner of the slots that they import. Naming the target instead would make the owner delete its keys.
     for node in [target, owner] {
         for (slot, hidden) in find_hidden_owners(view, node) {
             commands.extend(write_setslot(node, slot, &format!("NODE {}", hidden.id)));
@@ -146,7 +149,8 @@ pub fn decide_move(view: &ClusterView, owner: NodeId, target: NodeId) -> Decisio
     Ok(plan)
 }
 
-/// The commands that remove the marks of other primaries. A source that was replaced can return with its marks, and without keys.
+/// Writes the commands that close `slots` on primaries other than the two `named` nodes. A replaced source can return with open slots and
+/// without keys. Refuses if such a primary may have keys.
 fn clear_third_nodes(
     view: &ClusterView,
     named: [NodeId; 2],
@@ -167,7 +171,8 @@ fn clear_third_nodes(
     Ok(commands)
 }
 
-/// Why a call that finds nothing to do has probably named the wrong target.
+/// If the open slots of `owner` go to some other primary, returns a message that names it. This is for a call that has found nothing to do,
+/// and so has probably named the wrong target.
 pub fn find_other_target(view: &ClusterView, owner: NodeId) -> Option<String> {
     let owner = view.member(owner)?;
     let leaving = list_marks(owner).find(|mark| mark.direction == SlotDirection::Migrating);
@@ -242,7 +247,7 @@ pub fn decide_keep(view: &ClusterView, owner: NodeId, census: &Census) -> Decisi
 
     match (&commands[..], &replicas[..]) {
         ([], []) => Err(Stop::Done(format!("No slot of {owner} is open."))),
-        // Since Valkey 8, replicas repeat the change of their primary.
+        // This waits instead of refusing, because since Valkey 8 a replica closes the slot shortly after its primary.
         ([], _) => Err(Stop::Wait(format!(
             "Only replicas still mark the slots: {}. Redis removes a mark only on a primary, so promote them first.",
             list_nodes(replicas)

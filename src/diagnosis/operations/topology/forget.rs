@@ -66,8 +66,8 @@ pub fn decide(view: &ClusterView, ids: &[NodeId], on: &[NodeId]) -> Decision {
     Ok(Plan { cautions, risks, ..Plan::new(summary, commands, ()) })
 }
 
-/// Whether a call divides the nodes into two clusters: each node that takes part is on one of the sides, and the forgotten side is
-/// either large enough for a cluster, or no longer connected.
+/// Whether the call separates two merged clusters. Every node that reaches a forgotten node must be named in the call. And the forgotten
+/// nodes must either be enough for a cluster, or be disconnected from the `viewers`.
 fn is_separation(view: &ClusterView, forgotten: &[&Member], viewers: &[&Member]) -> bool {
     let is_named = |node: &Member| forgotten.iter().chain(viewers).any(|named| named.id == node.id);
     let reaches_forgotten = |node: &Member| {

@@ -1,4 +1,5 @@
-//! Decides which nodes are introduced to a guide, and which replicas must call the new address of their primary.
+//! Decides the commands of `repair meet`: which nodes are introduced to the *guide*, a node of the cluster, and which replicas must connect
+//! to the new address of their primary.
 
 use std::fmt;
 
@@ -31,7 +32,8 @@ impl Server {
         self.rows.iter().find(|row| row.id == id)
     }
 
-    /// Whether this server lists another server as healthy and connected. A link to a silent old address looks connected, too.
+    /// Whether this server lists `other` as healthy and connected, with its current bus port. A link to a silent old address looks
+    /// connected, too, so the link state alone is not enough.
     pub(crate) fn reaches(&self, other: &Self) -> bool {
         let is_current = |row: &NodeRow| row.address.is_some() && row.bus_port == other.bus_port;
         self.row_of(other.id).is_some_and(|row| is_current(row) && !row.is_flagged())
@@ -64,8 +66,8 @@ impl fmt::Display for Server {
     }
 }
 
-/// Decides how to introduce nodes to a guide. It is done when each node and the guide reach each other, and no replica calls an
-/// old address.
+/// Decides how to introduce `nodes` to `guide`. The operation is done when each node and the guide reach each other, and no replica
+/// connects to an old address of its primary.
 pub fn decide(view: &ClusterView, guide: &Server, nodes: &[Server]) -> Decision {
     let mut commands = Vec::new();
     let mut unmet = Vec::new();
@@ -79,11 +81,12 @@ pub fn decide(view: &ClusterView, guide: &Server, nodes: &[Server]) -> Decision 
         } else if let Some(peer) =
             nodes.iter().chain([guide]).find(|it| it.id != node.id && !node.reaches(it))
         {
-            // Gossip replaces an address only after its node is flagged, which takes a node timeout.
+            // The peer is introduced directly, because gossip replaces an address only after its node is flagged, which takes a node
+            // timeout.
             commands.push(peer.write_meet(&node.target));
             waiting.push(node);
         } else {
-            // Peers that have forgotten the node ignore gossip about it for a minute.
+            // Peers that have forgotten the node ignore gossip about it for a minute, so each of them gets its own `CLUSTER MEET`.
             let peers = list_connected(view)
                 .filter(|peer| peer.row_of(guide.id).is_some() && peer.row_of(node.id).is_none());
             let meets =

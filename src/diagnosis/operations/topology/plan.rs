@@ -18,7 +18,7 @@ pub type Decision<T = ()> = Result<Plan<T>, Stop>;
 pub enum Stop {
     /// The cluster is already in the state that the operation would bring about.
     Done(String),
-    /// The reason can end within seconds. If it lasts, the operation is refused with this text.
+    /// The obstacle may disappear within seconds, so the operation waits. If the obstacle stays, it is refused with this text.
     Wait(String),
     /// The operation would do harm, or the poll contradicts its arguments.
     Refuse(String),
@@ -31,19 +31,19 @@ pub struct Plan<T = ()> {
     pub commands: Vec<NodeCommand>,
     /// What this call can lose, computed from the cluster.
     pub cautions: Vec<String>,
-    /// The cautions that the flags do not state. The call is refused for them, unless the person accepts the risk.
+    /// The harms that the flags of the call do not acknowledge. The call is refused because of them, unless it has `--accept-risk`.
     pub risks: Vec<String>,
-    /// What the person agrees to. If a later poll gives other terms, the operation stops.
+    /// The key facts that the person confirms, such as the new owner of slots. If a later poll gives other terms, the operation stops.
     pub terms: T,
 }
 
 impl<T> Plan<T> {
-    /// A plan that can lose nothing.
+    /// Creates a plan without cautions and risks.
     pub(crate) fn new(summary: String, commands: Vec<NodeCommand>, terms: T) -> Self {
         Self { summary, commands, cautions: Vec::new(), risks: Vec::new(), terms }
     }
 
-    /// What the person reads, with at most `limit` different commands.
+    /// Builds the text that the person confirms, with at most `limit` different commands.
     pub fn announce(&self, limit: usize) -> Announcement {
         let mut announcement = Announcement::new(&self.summary);
         for command in &self.commands {

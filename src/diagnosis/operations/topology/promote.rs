@@ -1,4 +1,5 @@
-//! Decides whether and how a replica takes over. The method follows from the flags and the state of the primary, and never escalates.
+//! Decides whether and how a replica is promoted. The method follows from the flags and the state of the primary. If it does not work, no
+//! stronger method, such as a takeover, is tried.
 
 mod epochs;
 mod risks;
@@ -76,7 +77,7 @@ pub enum Method {
     Takeover,
 }
 
-/// The server that the replica would copy if it synced before its promotion.
+/// A server from which the replica could get a full sync before its promotion, and so lose its keys.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Threat {
     /// The replica's primary, which has lost its keys.
@@ -125,7 +126,7 @@ pub fn decide(view: &ClusterView, id: NodeId, request: &Request) -> Decision<Pro
         Method::Takeover => ("CLUSTER FAILOVER TAKEOVER", "without an election"),
     };
 
-    // After a restart at a new address, the promoted node would send new clients to its old address.
+    // After a restart at a new address, the promoted node would send new clients to its old address. A `CLUSTER MEET` corrects that first.
     if method == Method::Handover
         && let Some((peer, address, bus_port)) = find_correcting_meeting(view, node)
         && let Some(peer) = peer.replies_at()
@@ -151,8 +152,8 @@ pub fn decide(view: &ClusterView, id: NodeId, request: &Request) -> Decision<Pro
     Ok(plan)
 }
 
-/// Succeeds unless the command of a plan would have no effect now. It is separate from [`decide`], because the keys of a replica
-/// are protected even if it cannot be promoted yet.
+/// Checks that the node is connected and, unless the method is a takeover, that enough primaries can vote for it. This is separate from
+/// [`decide`], because the keys of a replica must be protected even if it cannot be promoted yet.
 pub fn require_votes(view: &ClusterView, id: NodeId, method: Method) -> Result<(), Stop> {
     let node = find_member(view, id)?;
     require_connected(view, node)?;
@@ -204,14 +205,15 @@ fn examine_primary(view: &ClusterView, node: &Member, request: &Request) -> Stop
     }
 }
 
-/// Another primary with a higher epoch that has slots which `viewer` still lists under `primary`.
+/// Finds a primary with a higher epoch that owns slots which the node table of `viewer` still lists under `primary`.
 fn find_newer_owner<'a>(view: &'a ClusterView, viewer: &Member, primary: &Member) -> Option<&'a Member> {
     let row = viewer.row_of(primary.id)?;
     let mut others = view.owners().filter(|other| other.id != primary.id);
     others.find(|other| other.config_epoch > row.config_epoch && !other.slots.is_disjoint(&row.slots))
 }
 
-/// The primary whose slots the node would take. A promotion with an outdated node table would take slots from a working primary.
+/// Finds the primary that `node` would replace. Stops if the node table of `node` is outdated, because the promotion would then take slots
+/// from a working primary.
 fn find_replaced<'a>(view: &'a ClusterView, node: &'a Member, request: &Request) -> Result<&'a Member, Stop> {
     let Some(primary) = find_root(view, node).filter(|root| root.owns_slots()).or(view.primary_of(node))
     else {

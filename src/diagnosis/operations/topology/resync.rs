@@ -1,4 +1,4 @@
-//! Decides whether a replica can be reset, so that it forgets its wrong offset. It uses `SYNC`, or lacks most keys.
+//! Decides whether a replica can be reset so that it gets a new full sync. That repairs a replica that uses `SYNC`, or lacks most keys.
 
 use super::plan::{Decision, NodeCommand, Plan, Stop, find_replying};
 use super::requirements::require_connected;

@@ -74,7 +74,8 @@ fn describe_harm(name: &str, value: &str, harmed: &[(&Member, String)]) -> Optio
     Some(format!("`{name}` {value} would make {node}{when} {harm}.{more}"))
 }
 
-/// Succeeds if no node would stop serving with full coverage required. One flag FAIL in its own table is enough for that.
+/// Checks that turning on `cluster-require-full-coverage` stops no node. A node would stop if a slot is uncovered, or if its own node table
+/// flags any slot owner as FAIL.
 fn require_full_coverage(view: &ClusterView) -> Result<(), Stop> {
     let rows = view.node_tables.iter().flat_map(|reported| &reported.table.rows);
     let flagged = rows.filter(|row| row.failure_flag == FailureFlag::Fail).map(|row| row.slots.len()).max();

@@ -75,8 +75,8 @@ pub(super) fn find_refusing_primaries(context: &Context<'_>) -> Vec<Finding> {
     findings
 }
 
-/// Returns a reason for an unknown result if a primary has refused commands since its first reply. It is not known yet whether that
-/// lasts longer than after a start or during a failover.
+/// Returns why the check is unknown, if a primary has refused commands since the exporter first saw it. It is too early to tell whether
+/// that is only the short refusal after a start or during a failover.
 pub(super) fn find_state_of_unknown_age(context: &Context<'_>) -> Option<String> {
     let is_older = |id| context.history.state_failures.get(&id).is_some_and(|failure| failure.may_be_older);
     let primary = context
@@ -88,7 +88,7 @@ pub(super) fn find_state_of_unknown_age(context: &Context<'_>) -> Option<String>
     ))
 }
 
-/// Applies the rules of the servers to the node table of a primary.
+/// Finds why a primary reports `cluster_state:fail`, by applying the server's own rules to its node table.
 fn find_reason(context: &Context<'_>, primary: &Member) -> FailStateReason {
     let Some(own) = primary.cluster_nodes() else { return FailStateReason::Unknown };
     let voters = own.table.rows.iter().filter(|row| row.is_voting_primary());
@@ -101,7 +101,7 @@ fn find_reason(context: &Context<'_>, primary: &Member) -> FailStateReason {
     }
 
     let failure = context.history.state_failures.get(&primary.id);
-    // A primary waits for some seconds after its peers are back.
+    // A primary keeps refusing for some seconds after its peers are back, so it still counts as cut off during that time.
     let cause_seen_at = failure.and_then(|failure| failure.cause_seen_at);
     if cause_seen_at
         .is_some_and(|at| (f64::EPSILON..REJOIN_SECONDS).contains(&context.view.polled_at.seconds_since(at)))
@@ -116,7 +116,8 @@ fn find_reason(context: &Context<'_>, primary: &Member) -> FailStateReason {
     FailStateReason::Waiting
 }
 
-/// Seconds until the clock of a server reaches the time of its start, if it was set back to before that.
+/// Returns the seconds until a server's clock reaches the server's start time again. `None` unless the clock was set back to before the
+/// start, which shows as a negative uptime.
 fn seconds_until_start(context: &Context<'_>, member: &Member) -> Option<f64> {
     let uptime = context.replying_node(member.id)?.number("uptime_in_seconds")?;
     (uptime < 0.0).then_some(-uptime)
@@ -137,7 +138,8 @@ fn build_finding(context: &Context<'_>, reason: FailStateReason, refusing: &[&Me
     let duration = wait.map(|seconds| format!(", in {}", format_seconds(seconds))).unwrap_or_default();
 
     let mut promotable: Vec<&Member> = Vec::new();
-    // A promoted replica does not know that it imports slots, so clients would not find the keys that have moved.
+    // No promotion is offered for a primary that imports slots from an owner unknown to it. Its replica does not know of the import, so
+    // clients would not find the keys that have moved.
     for primary in refusing.iter().filter(|primary| find_hidden_owners(context.view, primary).is_empty()) {
         let replicas = group_candidates(context, primary).with_keys;
         promotable.extend(replicas.into_iter().find(|replica| !context.view.find_signs(replica).is_refusing));
@@ -146,7 +148,7 @@ fn build_finding(context: &Context<'_>, reason: FailStateReason, refusing: &[&Me
     let way_out = if promotable.is_empty() { "" } else { " Promote a replica: it serves the slots at once." };
     let headline = format!("Commands refused: {who} {refused} (cluster_state:fail).");
     let details = format!("Likely cause: {description}{duration}.{way_out}");
-    // These two reasons concern the whole cluster, because the checks that name their cause may be about other shards.
+    // These two findings have no shard, so that a finding in any shard can explain them.
     let subject = match reason {
         FailStateReason::CutOff | FailStateReason::SlotsMissing => Subject::cluster(),
         _ => Subject::nodes(refusing),

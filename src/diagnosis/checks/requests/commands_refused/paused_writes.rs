@@ -31,14 +31,15 @@ fn build_finding(context: &Context<'_>, owner: &Member) -> Finding {
         .with_optional_evidence("paused_clients", clients.copied().map(Count))
 }
 
-/// Why the check cannot be clear in this poll: the next one shows whether an owner is paused.
+/// Returns why the check is unknown, if an owner looks paused and only the list of its clients in the next poll can confirm that.
 pub(super) fn find_pending_list(context: &Context<'_>) -> Option<String> {
     let (id, _) =
         context.history.write_pauses.suspected.iter().find(|(_, suspicion)| suspicion.failure.is_none())?;
     Some(format!("the blocked clients of {} are not listed yet", context.label(*id)))
 }
 
-/// The note about owners that look paused, and whose clients cannot be listed. Idle workers look the same, so it is no finding.
+/// Builds the note about owners that look paused, but whose clients cannot be listed. It is not a finding, because idle workers that wait
+/// in blocking commands look the same.
 pub(in crate::checks) fn note_possible_pauses(context: &Context<'_>) -> Option<Note> {
     let mut suspects = Vec::new();
     for (id, suspicion) in &context.history.write_pauses.suspected {

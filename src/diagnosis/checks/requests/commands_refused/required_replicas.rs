@@ -2,7 +2,8 @@
 
 use crate::checks::prelude::*;
 
-/// Lets the steps for `NOREPLICAS` lower the setting permanently, if it is too high even with all absent nodes back.
+/// Switches a finding about `NOREPLICAS` to the steps that lower `min-replicas-to-write` permanently. That applies if the setting would be
+/// too high even with all absent nodes back.
 pub(super) fn with_lower_requirement(context: &Context<'_>, node: Node<'_>, finding: Finding) -> Finding {
     // A primary reports this field only while it has the setting.
     let Some(connected) = node.unsigned("min_slaves_good_slaves") else { return finding };
@@ -11,14 +12,15 @@ pub(super) fn with_lower_requirement(context: &Context<'_>, node: Node<'_>, find
     let absent_primaries = context.view.primaries().filter(|primary| !primary.is_up() || primary.is_failed);
     let possible = (context.view.followers(node.member.id).count() + absent_primaries.count()) as u64;
 
-    // While a replica is away, the lower value must be raised again later. The usual steps do that.
+    // While a replica is away, the setting is lowered only temporarily, which the usual steps do.
     if connected < possible {
         return finding;
     }
 
     let is_too_high = match node.snapshot.required_replicas() {
         Some(required) => required > possible,
-        // The setting is newer than its last reading. If it cannot be read, a replica may just have returned.
+        // The settings show no requirement, so it was set after they were last read, and counts as too high. If the settings cannot be read
+        // at all, the errors may be from before a replica returned.
         None => node.snapshot.settings.is_ok(),
     };
     if !is_too_high {

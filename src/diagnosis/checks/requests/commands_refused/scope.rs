@@ -1,7 +1,7 @@
-//! Decides whose problem it is that a node refuses commands with CLUSTERDOWN.
+//! Decides whether CLUSTERDOWN errors of a node are a problem of the whole cluster, of that node alone, or part of a split brain.
 //!
-//! An alert without a shard is inhibited by uncovered slots in any shard, and by a lost quorum. Their messages state that commands fail,
-//! so only refusals that follow from them may lack a shard.
+//! An alert without a shard is inhibited by uncovered slots in any shard, and by a lost quorum. So a finding may lack a shard only if one
+//! of these problems causes the errors. Otherwise an unrelated alert could hide it.
 
 use crate::checks::find_check;
 use crate::checks::impact::is_on_losing_side;
@@ -26,7 +26,7 @@ pub(super) fn find_refusal_scope(context: &Context<'_>, node: &Member) -> Refusa
         return RefusalScope::SplitBrain;
     }
 
-    // The errors of a node that serves again are from before this poll.
+    // If the node serves again, its errors are from before this poll, and are attributed to the cluster.
     if !view.find_signs(node).is_refusing || !is_cluster_up(context) {
         return RefusalScope::Cluster;
     }
@@ -45,7 +45,8 @@ fn is_cluster_up(context: &Context<'_>) -> bool {
     })
 }
 
-/// The slots for which a node refuses all commands: those without an owner in its node table, or with one flagged FAIL.
+/// Returns the slots whose lack of an owner makes a node refuse all commands: those that are unassigned in its node table, or whose owner
+/// is flagged FAIL. Empty with `cluster-require-full-coverage no`.
 pub(super) fn find_missing_slots(node: &Member) -> SlotSet {
     match node.setting("cluster-require-full-coverage") {
         Some("no") => SlotSet::new(),

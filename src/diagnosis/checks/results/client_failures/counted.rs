@@ -9,18 +9,20 @@ use rce_trackers::requests::{
     FailingRedirects, NodeRequests, RateBeforeFault, RequestRates, compute_deviation, divide,
 };
 
-/// Clients repeat a request that gets these errors from an owner. The time in which its slot is not served counts instead.
+/// The errors of a slot owner after which clients retry. They do not count as failed requests, because the time in which the slot is not
+/// served counts instead.
 const REPEATED: [&str; 2] = ["CLUSTERDOWN", "LOADING"];
 
 /// The errors of a replica while it, or its primary, restarts.
 const PASSING: [&str; 2] = ["LOADING", "MASTERDOWN"];
 
-/// Clients are taken not to repeat requests after `TRYAGAIN` if the requests missing on a node reach this share of those replies.
+/// If the drop in successful requests reaches this share of the `TRYAGAIN` replies, clients are assumed not to retry, so each reply counts
+/// as one failed request.
 const NOT_REPEATED: f64 = 0.75;
 
-/// Share of the successful requests that must be missing to show that clients try again.
+/// The minimum relative drop in successful requests for detecting that clients retry.
 const MIN_FALL: f64 = 0.1;
-/// Errors for each missing request from which clients are taken to try again.
+/// The number of errors per missing successful request above which clients are assumed to retry.
 const MIN_ATTEMPTS: f64 = 1.5;
 
 /// Adds the errors and the failing redirects of a node that replies.
@@ -39,7 +41,7 @@ pub(super) fn add_errors(context: &Context<'_>, all: &mut ClientFailures, node: 
     }
 
     let before = find_rate_before_fault(context, requests);
-    // Several commands of one transaction can be refused.
+    // Several commands of one transaction can be refused, so with aborted transactions only a share of the errors are separate requests.
     let of_transactions =
         if latest.aborted_transactions > 0.0 { before.map(|it| it.request_share) } else { None };
     let of_retries = before.and_then(|before| limit_by_fall(before, latest, rate));
@@ -60,7 +62,8 @@ fn limit_by_fall(before: RateBeforeFault, latest: &RequestRates, errors: f64) ->
     is_repeated.then(|| (before.low - latest.successful).max(0.0) * before.request_share / errors)
 }
 
-/// Adds the refusals of an owner that is down, if it had no requests before. They prove that applications send some now.
+/// Adds the errors of a slot owner that is down and was idle before the fault. The estimate from its earlier rate is then 0, but the errors
+/// prove that applications send requests now.
 pub(super) fn add_unexpected_refusals(all: &mut ClientFailures, requests: &NodeRequests, expected: Limited) {
     let was_idle = expected.most <= 0.0 && !all.is_uncounted;
     if !was_idle {
@@ -77,7 +80,7 @@ fn add_redirects(
     node: &ServingNode<'_>,
     redirects: &FailingRedirects,
 ) {
-    // The requests that the new primary lacks count already.
+    // These redirects are counted already, as the requests that are missing on the new primary.
     if redirects.code == MOVED && !context.history.unfound_primaries.is_empty() {
         return;
     }
@@ -109,7 +112,8 @@ fn sum_codes(rates: &RequestRates, codes: &[&str]) -> f64 {
     codes.iter().map(|code| rates.failed_with(code)).sum()
 }
 
-/// The requests per second that have failed beyond the usual errors of a node, and not because of its state.
+/// Measures the failed requests per second above the usual errors of a node, without refusals because of its state. Returns 0 unless the
+/// errors are more than twice the usual rate.
 fn measure_new_errors(requests: &NodeRequests, latest: &RequestRates) -> f64 {
     let other = latest.failed() - latest.refused_by_state() + requests.count_failed_logins(latest);
     let new = if other > 2.0 * requests.usual_errors { other - requests.usual_errors } else { 0.0 };

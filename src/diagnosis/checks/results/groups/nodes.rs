@@ -8,25 +8,26 @@ use rce_cluster::model::errors::ErrorCause;
 use rce_cluster::model::hosts::find_host;
 use rce_cluster::shard::{find_winner, is_claimant};
 
-/// Seconds between two failures that always count as the same moment.
+/// Two failures that are at most this many seconds apart always count as simultaneous.
 const MIN_GAP: f64 = 5.0;
 
-/// The most zones or hosts that name a group, and the most characters of each name.
+/// The maximum number of zones or hosts in the name of a group, and the maximum length of each.
 const MAX_PLACES: usize = 3;
 const MAX_NAME_LENGTH: usize = 100;
 
-/// Returns the groups of at least two nodes. The nodes on one side of a partition stay together. A node is in no group if nobody
-/// knows when it left. All split brains are in one group, because one repair of the network can end them all.
+/// Finds the groups of at least two nodes that failed or were cut off at the same time. The nodes on one side of a partition stay together.
+/// A node that is down since an unknown time is in no group. All split brains are in one group, because one repair of the network can end
+/// them all.
 pub(super) fn find_groups<'a>(context: &Context<'a>) -> Vec<AwayNodes<'a>> {
     let view = context.view;
     let main = view.find_main_group();
     let sides = view.partitions.iter().filter(|side| main.is_some_and(|main| main != *side));
     let mut units = sides.map(|side| view.members_at(side)).collect_vec();
-    // Nodes that their peers have forgotten are a side, too.
+    // Nodes that their peers have forgotten also look like a side of a partition, so only sides with a flagged node are kept.
     units.retain(|side| side.iter().any(|node| node.flagged_by > 0));
     let outside = BTreeSet::from_iter(units.iter().flatten().map(|node| node.id));
 
-    // Some nodes can still reach both sides, or have not noticed the partition.
+    // A cut-off node may be in none of these sides, because it still reaches both, or has not noticed the partition. It is added alone.
     let is_loser = |node: &Member| {
         is_claimant(view, node) && find_winner(view, node).is_some_and(|it| !outside.contains(&it.id))
     };
@@ -51,7 +52,7 @@ pub(super) fn find_groups<'a>(context: &Context<'a>) -> Vec<AwayNodes<'a>> {
     }
     timed.sort_by(|(one, _), (other, _)| one.total_cmp(other));
 
-    // A last reply can be a poll before the failure, and a last pong half a node timeout.
+    // The times of failure are inexact: the last reply can be one poll earlier, and the last pong half a node timeout earlier.
     let max_gap = (1.5 * context.interval.as_secs_f64()).max(context.node_timeout() / 2.0).max(MIN_GAP);
     let mut groups = vec![BTreeSet::new()];
     for together in timed.chunk_by(|(one, _), (next, _)| next - one <= max_gap) {
@@ -71,7 +72,7 @@ fn is_down(context: &Context<'_>, node: &Member) -> bool {
     !node.is_up() && is_silent && node.has_its_address() && !context.history.removed.contains(&node.id)
 }
 
-/// Seconds since the exporter or these peers have lost a node, whichever was first.
+/// Returns the seconds since a node last replied to the exporter, or to any of `peers`, whichever is longer ago.
 fn measure_absence(context: &Context<'_>, node: &Member, peers: &[&Member]) -> Option<f64> {
     let to_peers = seconds_since_pong_to(context, node.id, peers.iter().copied());
     to_peers.into_iter().chain(measure_silence(context, node)).reduce(f64::max)
@@ -85,7 +86,8 @@ fn measure_silence(context: &Context<'_>, node: &Member) -> Option<f64> {
     }
 }
 
-/// The seconds within which the nodes went down. They are rounded up, so that they stay the same from poll to poll.
+/// Returns the seconds between the first and the last failure in a group. The value is rounded up to a multiple of `MIN_GAP`, so that it
+/// stays the same from poll to poll.
 pub(super) fn measure_spread(context: &Context<'_>, away: &AwayNodes<'_>) -> f64 {
     let seen: Option<Vec<f64>> = away.list().map(|node| measure_silence(context, node)).collect();
     let resolution = if seen.is_some() { context.interval.as_secs_f64() } else { 0.0 };
@@ -96,7 +98,8 @@ pub(super) fn measure_spread(context: &Context<'_>, away: &AwayNodes<'_>) -> f64
     ((first - last + resolution).round() / MIN_GAP).ceil().max(1.0) * MIN_GAP
 }
 
-/// The zones or else the hosts of the nodes, such as `zone b`, and their number. `None` if another node there still replies.
+/// Names the zones of a group, or else its hosts, such as `zone b`. Returns the text and the number of places. Returns `None` if another
+/// node there still replies, or if there are too many places.
 pub(super) fn name_places<'a>(context: &Context<'a>, away: &AwayNodes<'a>) -> Option<(String, usize)> {
     name_places_by(away, "zone", |node| last_zone(context, node))
         .or_else(|| name_places_by(away, "host", |node| find_host(context.view, node)))

@@ -1,4 +1,5 @@
-//! The roles in the steps for nodes that are away together. The findings of the group have judged each shard already.
+//! Assigns the roles in the steps for a group of nodes that failed together. The roles are derived from the findings of the group, which
+//! have already analysed each shard.
 
 use crate::checks::data_loss::{is_started_later, with_rivals, with_unsaved_nodes};
 use crate::checks::prelude::*;
@@ -35,7 +36,7 @@ struct Roles(BTreeMap<&'static str, Vec<NodeId>>);
 impl Roles {
     fn add(&mut self, role: &'static str, ids: &[NodeId]) {
         let known = self.0.entry(role).or_default();
-        // Each uncovered shard names the same nodes for a setting.
+        // The findings of all uncovered shards name the same nodes for a change of a setting, so a repeated list is added only once.
         if !known.ends_with(ids) {
             known.extend(ids);
         }
@@ -67,7 +68,8 @@ impl Roles {
             _ => &[],
         };
 
-        // The votes for a promotion return only when the split brain has ended. The next list then judges this shard.
+        // A promotion needs a quorum, which returns only when the split brain has ended. So this shard is left to the steps of a later
+        // poll.
         let needs_votes = roles.iter().any(|(_, source)| *source == role::REPLICA);
         if needs_votes && !view.coverage.conflicting.is_empty() && !Votes::from_working(view).has_quorum() {
             return;
@@ -83,7 +85,7 @@ impl Roles {
         );
         self.copy(finding, roles);
 
-        // No failover ends this outage, so the other shards must not wait for it.
+        // If no replica can take over, no failover ends this outage. The steps then let the other shards serve without full coverage.
         let mut replicas = finding.nodes_with_role(role::OWNER).iter().flat_map(|id| view.followers(*id));
         let has_candidate = replicas.any(|replica| {
             view.find_presence(replica) == Presence::Connected && replica.count_shard_keys() != Some(0)
@@ -93,7 +95,7 @@ impl Roles {
         }
     }
 
-    /// Adds the primaries that lose slots when the nodes are reconnected, also before further polls have confirmed that.
+    /// Adds the roles for primaries that lose slots when the nodes are reconnected, even if the split brain is not confirmed yet.
     fn add_losers(&mut self, view: &ClusterView, nodes: &[&Member]) {
         for loser in view.owners().filter(|owner| is_claimant(view, owner)) {
             let Some(winner) = find_winner(view, loser) else { continue };
@@ -108,7 +110,7 @@ impl Roles {
         }
     }
 
-    /// Adds how a node comes back, and what the last resort does to it.
+    /// Gives a node of the group the roles for how it is brought back, and for whether the last resort removes it.
     fn add_node(&mut self, context: &Context<'_>, node: &Member) {
         let has_role = |role| self.get(role).contains(&node.id);
         if has_role(role::KEEPER) || has_role(role::STARTING) || has_role(role::POSTPONED) {
@@ -124,13 +126,13 @@ impl Roles {
         let can_wait = !self.get(role::OWNER).is_empty() && !has_role(role::DEMOTED);
         let role = match context.view.find_presence(node) {
             Presence::Silent if is_owner => "UNRESPONSIVE",
-            // A stopped owner may come back empty, and no finding has judged its shard yet.
+            // A stopped owner that no finding covers yet is not started, because it may come back empty.
             Presence::Stopped if is_owner && !has_role(role::OWNER) => return,
             _ => role::JOINING,
         };
         self.add(role, &[node.id]);
 
-        // While slots are uncovered, the last resort only serves them.
+        // While slots are uncovered, the last resort only gets them served again, so it removes no node except a demoted primary.
         if !is_owner && !can_wait {
             self.add(role::GONE, &[node.id]);
             if node.is_up() {
@@ -148,7 +150,8 @@ impl Roles {
     }
 }
 
-/// Returns the roles for these nodes. `apart` are the checks whose steps repair the other shards of the group.
+/// Assigns the roles in the steps for the group of `nodes`. `apart` has the codes of the checks whose own steps repair the remaining shards
+/// of the group.
 pub(super) fn assign_roles(
     context: &Context<'_>,
     nodes: &[&Member],
@@ -189,7 +192,8 @@ pub(super) fn assign_roles(
     finding.with_nodes(role::ENDANGERED, endangered)
 }
 
-/// The nodes whose keys no hold protects. The first step that reconnects a node can reconnect all, so all are saved before it.
+/// Lists the nodes whose keys must be saved first, because holding back full syncs does not protect them. All are saved before the first
+/// step that reconnects a node, because that step can reconnect all of them.
 fn list_endangered<'a>(view: &'a ClusterView, finding: &Finding) -> Vec<&'a Member> {
     let has_role = |node: &Member, role| finding.nodes_with_role(role).contains(&node.id);
     let mut nodes = Vec::new();

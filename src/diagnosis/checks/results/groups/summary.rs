@@ -16,7 +16,7 @@ pub(super) struct GroupText {
     pub(super) details: String,
 }
 
-/// Returns the group without its roles, and its text. The first of the `findings` carries it.
+/// Builds a group, still without its roles, and its headline and details. The first of `findings` will show that text.
 pub(super) fn describe_group<'a>(
     context: &Context<'a>,
     away: &AwayNodes<'a>,

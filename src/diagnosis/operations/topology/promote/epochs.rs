@@ -1,7 +1,8 @@
 //! Finishes a takeover that has not raised the epoch of the replica.
 //!
-//! `CLUSTER FAILOVER TAKEOVER` and `CLUSTER BUMPEPOCH` keep the epoch of a node that has the highest one. If the old primary has the
-//! same epoch, the other nodes leave the slots with it. A replica does not report its own epoch, so this shows only afterwards.
+//! `CLUSTER FAILOVER TAKEOVER` and `CLUSTER BUMPEPOCH` do not raise the epoch of a node that already has the highest epoch. If the old
+//! primary has the same epoch, the other nodes keep it as the owner of the slots. A replica does not report its own epoch, so the tie is
+//! visible only after the takeover.
 
 use crate::operations::topology::plan::{NodeCommand, Stop, find_replying};
 use crate::operations::topology::requirements::list_connected;
@@ -10,10 +11,11 @@ use rce_cluster::shard::{Liveness, find_liveness, is_claimant};
 
 const BUMP: &str = "CLUSTER BUMPEPOCH";
 
-/// The number of replicas that raise the current epoch. One is not enough, because it may have the highest epoch, too.
+/// The number of replicas that get `CLUSTER BUMPEPOCH`. One is not enough, because the command has no effect on a replica that already has
+/// the highest epoch.
 const BUMPED_REPLICAS: usize = 2;
 
-/// The failed primary under which other nodes list slots of this primary, with the same epoch.
+/// Finds the failed primary that has the same epoch as `node`, and that other nodes still list as the owner of slots of `node`.
 pub(super) fn find_tied_primary<'a>(view: &'a ClusterView, node: &Member) -> Option<&'a Member> {
     let tables = list_connected(view).filter_map(Member::cluster_nodes);
     let tied = tables.flat_map(|reply| &reply.table.rows).find(|row| {
@@ -39,7 +41,8 @@ pub(super) fn write_bumps(view: &ClusterView, node: &Member) -> Result<Vec<NodeC
     Ok(commands)
 }
 
-/// The nodes that raise the current epoch of the cluster. Replicas come first, because their epochs decide on no slot.
+/// Chooses the nodes that get `CLUSTER BUMPEPOCH` to raise the current epoch of the cluster. Replicas are preferred, because their epochs
+/// do not affect who owns a slot.
 fn choose_bumped_nodes<'a>(view: &'a ClusterView, node: &Member) -> Vec<&'a Member> {
     let replicas = list_connected(view).filter(|other| !other.is_primary() && !other.is_loading());
     let replicas = Vec::from_iter(replicas.take(BUMPED_REPLICAS));

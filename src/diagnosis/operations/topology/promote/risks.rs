@@ -1,5 +1,5 @@
-//! Computes what a promotion can lose. A primary that works is not exchanged for a worse one. If it is down, the same facts are
-//! cautions, because the slots are not served meanwhile.
+//! Computes what a promotion can lose. If the primary works, the weaknesses of the replica are risks, for which the call is refused. If the
+//! primary is down, they are only cautions, because its slots stay unserved without a promotion.
 
 use std::cmp::Ordering;
 
@@ -54,7 +54,7 @@ pub(super) fn judge_replacement(
     });
     plan.cautions.extend(list_weaknesses(view, node).into_iter().map(|weakness| weakness.text));
 
-    // While both receive writes, their offsets differ by chance.
+    // While the replicas still receive writes, their offsets differ by chance, so they are not compared.
     if primary.is_up() && primary.is_primary() && node.is_link_up() {
         return Ok(());
     }
@@ -64,7 +64,7 @@ pub(super) fn judge_replacement(
     Ok(())
 }
 
-/// Adds what the promotion of a node would lose of another replica.
+/// Adds a risk or a caution to the plan if the replica `other` may have keys that the promotion of `node` would delete.
 fn compare_with(
     view: &ClusterView,
     node: &Member,
