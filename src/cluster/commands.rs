@@ -33,7 +33,7 @@ pub enum Need {
 pub enum Frequency {
     /// In every poll.
     EveryPoll,
-    /// Every `poll.slow_interval`. Until then the last reply is used.
+    /// Every `poll.slow_interval`. The polls in between reuse the last reply.
     SlowInterval,
     /// To a few nodes per poll, in turn. Each node gets it at most once per `poll.slow_interval`, unless the result may
     /// have changed.
@@ -47,7 +47,7 @@ pub enum Frequency {
 /// A command that the exporter sends.
 #[derive(Debug)]
 pub struct Command {
-    /// Value of the label `probe`; never reused.
+    /// The name of the command in metrics, as the value of the label `probe`. A name is never reused for another command.
     pub name: &'static str,
     /// The command with its arguments.
     pub args: &'static [&'static str],

@@ -154,7 +154,8 @@ pub fn parse_replies_with_cause(
     snapshot
 }
 
-/// Adds the replies to [`CommandId::GROWING_REPLIES`] to the snapshot of the other replies of the same poll.
+/// Completes the snapshot `first` with the replies to [`CommandId::GROWING_REPLIES`]. In a large cluster, these commands are sent
+/// separately, later in the same poll.
 pub fn add_growing_replies(
     first: &NodeSnapshot,
     replies: &Replies,
@@ -218,7 +219,8 @@ fn parse_node_table(
     }
 }
 
-/// Parses INFO commandstats, fast if it lists the same commands as before. Recorded replies to INFO may contain that section.
+/// Parses INFO commandstats, which is fast if it lists the same commands as in the `previous` snapshot. If the reply to plain INFO
+/// contains that section, as recorded replies may, that reply is used instead.
 fn parse_command_stats(
     parser: &mut Parser<'_>,
     info: &CommandResult<Arc<Info>>,
@@ -264,8 +266,8 @@ fn add_previous_results(snapshot: &mut NodeSnapshot, previous: &NodeSnapshot) {
     }
 }
 
-/// Whether the previous result of CLUSTER LINKS is still valid: the server was not restarted. Of errors only a missing permission
-/// is kept, because others concern just the previous poll.
+/// Whether the previous result of CLUSTER LINKS can be reused, which requires that the server was not restarted. A failed query is
+/// reused only if a permission was missing, because other failures concern just the previous poll.
 fn are_links_valid(previous: &NodeSnapshot, now: &NodeSnapshot) -> bool {
     match &previous.bus_links {
         Err(CommandError::Failed(error)) if !matches!(error, QueryError::Denied(_)) => false,
@@ -335,8 +337,8 @@ impl Parser<'_> {
     }
 }
 
-/// Whether the server does not have this optional command. Every refusal of ACL USERS counts as that: the recommended user lacks
-/// the permission, which must not look like a fault.
+/// Whether the reply shows that the server does not have this optional command. Any error reply to ACL USERS counts, too, because the
+/// recommended ACL user lacks that permission, and that must not look like a fault.
 fn is_unsupported(reply: &CommandReply) -> bool {
     let Reply::Error { code, text } = &*reply.reply else { return false };
     reply.command == CommandId::AclUsers
@@ -349,7 +351,7 @@ fn exchange_times(replies: &Replies, command: CommandId) -> (MonotonicTime, Mono
     reply.map(|reply| (reply.sent_at, reply.sent_at.plus(reply.duration))).unwrap_or_default()
 }
 
-/// Servers have one of these commands or none: uses the reply of the one that succeeds.
+/// Parses the log of atomic migrations. Valkey and Redis have different commands for it, so the reply that succeeded is used.
 fn parse_migration_log(parser: &mut Parser<'_>) -> CommandResult<Vec<MigrationLogEntry>> {
     let from_valkey = parser.parse(CommandId::SlotMigrations, |reply| parse_log(reply, &VALKEY));
     let from_redis = parser.parse(CommandId::MigrationStatus, |reply| parse_log(reply, &REDIS));

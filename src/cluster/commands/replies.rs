@@ -17,7 +17,7 @@ pub struct CommandReply {
     pub command: CommandId,
     /// When the pipeline with the command was sent. Commands that are not sent in every poll keep the time of their last reply.
     pub sent_at: MonotonicTime,
-    /// Time until the last reply of the pipeline with the command.
+    /// Time from sending the pipeline that contained the command until the last reply of that pipeline.
     pub duration: Duration,
     /// The reply; it can be an error reply.
     pub reply: Arc<Reply>,
@@ -92,7 +92,8 @@ impl Replies {
     }
 }
 
-/// Replies together with the cause of their error. [`Replies`] has no field for it, because other code builds it with a literal.
+/// The replies of a node, together with the cause of a failed query. The cause is not a field of [`Replies`], because users of the
+/// library build that struct with a literal, which a new field would break.
 #[derive(Clone, Debug)]
 pub struct ClassifiedReplies {
     pub replies: Replies,

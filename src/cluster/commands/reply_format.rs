@@ -11,7 +11,8 @@ pub enum ReplyFormat {
     InfoSections,
     /// Bulk text of `key:value` lines that begin with `cluster_`.
     ClusterInfo,
-    /// Bulk text that begins with 40 hexadecimal digits; on replicas of Dragonfly with a space, see `parse/cluster_nodes.rs`.
+    /// Bulk text that begins with a node id of 40 hexadecimal digits. On a Dragonfly replica it can begin with a space, because the
+    /// replica does not know the id of its primary.
     NodeRows,
     /// Bulk text that begins with `id=`.
     ClientRows,

@@ -82,7 +82,7 @@ impl FromStr for Address {
     }
 }
 
-/// Whether a host is only valid on the machine itself.
+/// Whether a host is `localhost` or a loopback IP address.
 pub fn is_loopback(host: &str) -> bool {
     host == "localhost" || host.parse::<IpAddr>().is_ok_and(|address| address.is_loopback())
 }
@@ -129,7 +129,7 @@ impl fmt::Display for Target {
 /// `address_map` and `prefer_hostnames`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct AddressTranslator {
-    /// Announced address to the one to connect to: for NAT and port forwarding.
+    /// Maps an announced address to the address that the exporter connects to, for nodes behind NAT or port forwarding.
     pub address_map: BTreeMap<Address, Target>,
     /// Whether announced host names are preferred to IP addresses.
     pub prefer_hostnames: bool,

@@ -10,23 +10,23 @@ use serde_json::{Value, json};
 
 use super::units;
 
-/// Expected size and load of a cluster. Keys of `expect:`; without a key nothing is expected.
+/// The expected size and load of a cluster: the configuration section `expect:`. What is not set is not checked.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Deserialize, serde::Serialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Expect {
-    /// Primaries that own slots.
+    /// Expected number of primaries that own slots.
     #[serde(deserialize_with = "units::count")]
     pub primaries: Option<u32>,
-    /// Connected replicas of every primary that owns slots.
+    /// Expected number of connected replicas of each primary that owns slots.
     #[serde(deserialize_with = "units::count")]
     pub replicas_per_primary: Option<u32>,
-    /// All nodes.
+    /// Expected number of nodes, primaries and replicas together.
     #[serde(deserialize_with = "units::count")]
     pub nodes: Option<u32>,
-    /// Least successful requests per second of the whole cluster.
+    /// Minimum number of successful requests per second in the whole cluster.
     #[serde(deserialize_with = "units::count")]
     pub requests_per_second: Option<u32>,
-    /// Least successful requests per second of each shard that owns slots.
+    /// Minimum number of successful requests per second in each shard that owns slots.
     #[serde(deserialize_with = "units::count")]
     pub requests_per_second_per_shard: Option<u32>,
 }
@@ -63,19 +63,21 @@ pub struct Limits {
     /// `replication_lag_critical`: bytes that a replica may be behind.
     #[serde(deserialize_with = "units::bytes")]
     pub replication_lag_critical_bytes: u64,
-    /// `replication_lag_critical`: lag as a share of the history in the backlog.
+    /// `replication_lag_critical`: allowed lag of a replica, as a share of its primary's replication backlog.
     #[serde(deserialize_with = "units::number")]
     pub replication_lag_backlog_ratio: f64,
-    /// `replication_lag_critical`: lag as a share of the replica output-buffer limit.
+    /// `replication_lag_critical`: allowed lag of a replica, as a share of its primary's output buffer limit for replicas.
     #[serde(deserialize_with = "units::number")]
     pub replication_lag_output_buffer_ratio: f64,
-    /// `resync_loop`: full syncs of one shard within the window that count as a loop.
+    /// `resync_loop`: number of full syncs in one shard, within `full_resyncs_window_seconds`, that count as a loop.
     #[serde(deserialize_with = "units::count")]
     pub full_resyncs: u32,
-    /// `resync_loop`: length of the window, also for connections that are closed because of their output buffer.
+    /// `resync_loop`: period in which the full syncs of a shard are counted. Connections that are closed because of their output buffer
+    /// are counted in the same period.
     #[serde(deserialize_with = "units::seconds")]
     pub full_resyncs_window_seconds: f64,
-    /// `node_slow`, `node_stalled`: time to the first reply on an open connection, and the shortest single stall that is reported.
+    /// `node_slow`, `node_stalled`: a node is slow if its first reply on an open connection takes longer than this. A single stall is
+    /// reported if it lasts longer than this.
     #[serde(deserialize_with = "units::seconds")]
     pub node_response_seconds: f64,
     /// `node_slow`: response time from which the evidence marks the finding as critical.
@@ -84,41 +86,42 @@ pub struct Limits {
     /// `node_slow`, `shard_overloaded`: by how much a reply must exceed the node's usual time to be slow.
     #[serde(deserialize_with = "units::seconds")]
     pub slow_reply_seconds: f64,
-    /// `node_slow`: share of the last 40 replies that must be slow.
+    /// `node_slow`: fires when this share of a node's last 40 replies is slow.
     #[serde(deserialize_with = "units::number")]
     pub slow_replies_ratio: f64,
-    /// `node_slow`: share of five minutes for which repeated stalls may block a primary.
+    /// `node_slow`: fires when repeated stalls have blocked a node for this share of five minutes. For example, 0.01 means 3 seconds.
     #[doc(hidden)]
     #[serde(deserialize_with = "units::number")]
     pub stalled_ratio: f64,
-    /// `node_saturated`, `shard_overloaded`: share of the time in which the main thread is busy.
+    /// `node_saturated`, `shard_overloaded`: a node is saturated when its main thread is busy for this share of the time.
     #[serde(deserialize_with = "units::number")]
     pub busy_ratio: f64,
-    /// `node_stalled`: how long a stall is reported.
+    /// `node_stalled`: how long the check goes on reporting a stall.
     #[serde(deserialize_with = "units::seconds")]
     pub stall_recent_seconds: f64,
-    /// `fragmentation_high`: memory fragmentation ratio.
+    /// `fragmentation_high`: memory fragmentation ratio above which the check fires.
     #[serde(deserialize_with = "units::number")]
     pub fragmentation_ratio: f64,
-    /// `fragmentation_elevated`: memory fragmentation ratio.
+    /// `fragmentation_elevated`: memory fragmentation ratio above which the check fires.
     #[serde(deserialize_with = "units::number")]
     pub fragmentation_elevated_ratio: f64,
-    /// Both fragmentation checks: minimum of wasted bytes, in addition to the ratio.
+    /// Both fragmentation checks fire only if fragmentation also wastes at least this many bytes.
     #[serde(deserialize_with = "units::bytes")]
     pub fragmentation_bytes: u64,
-    /// Both fragmentation checks: minimum of wasted memory as a share of the used memory, in addition to the ratio.
+    /// Both fragmentation checks fire only if the wasted memory is also at least this share of the used memory.
     #[serde(deserialize_with = "units::number")]
     pub fragmentation_used_ratio: f64,
-    /// `memory_swapping`: fragmentation ratio below which memory is paged out.
+    /// `memory_swapping`: a fragmentation ratio below this value means that a part of the node's memory is swapped out.
     #[serde(deserialize_with = "units::number")]
     pub swapping_ratio: f64,
-    /// `memory_swapping`: minimum of used memory, below which the ratio means nothing.
+    /// `memory_swapping`: fires only for a node that uses at least this much memory. On a smaller node, a low ratio does not show
+    /// swapping.
     #[serde(deserialize_with = "units::bytes")]
     pub swapping_used_bytes: u64,
-    /// `migration_stalled`: how long a slot may be open.
+    /// `migration_stalled`: how long a slot may be open (migrating or importing) before its migration can count as stalled.
     #[serde(deserialize_with = "units::seconds")]
     pub migration_stalled_seconds: f64,
-    /// `migration_stalled`: how long no key may have moved in an open slot.
+    /// `migration_stalled`: the migration of an open slot is stalled if no key has moved for this time.
     #[serde(deserialize_with = "units::seconds")]
     pub migration_idle_seconds: f64,
     /// `migration_stalled`: how long an atomic migration may report no progress.
@@ -131,31 +134,32 @@ pub struct Limits {
     /// `migration_slow`: how long a slot may be open while keys move.
     #[serde(deserialize_with = "units::seconds")]
     pub migration_slow_seconds: f64,
-    /// `migration_unsafe`: share of its memory that the target may use.
+    /// `migration_unsafe`: fires when the target node of a migration uses more than this share of its memory.
     #[serde(deserialize_with = "units::number")]
     pub migration_target_memory_ratio: f64,
-    /// `migration_unsafe`: share of the target's free memory that the migration may still need.
+    /// `migration_unsafe`: fires when the keys that still have to move need more than this share of the target node's free memory.
     #[serde(deserialize_with = "units::number")]
     pub migration_incoming_ratio: f64,
     /// `orphaned_keys`: consecutive key counts that must find the orphaned keys.
     #[serde(deserialize_with = "units::count")]
     pub orphaned_keys_confirmations: u32,
-    /// `redirect_storm`: MOVED and ASK replies of one node.
+    /// `redirect_storm`: number of MOVED and ASK replies that one node may send per second.
     #[serde(deserialize_with = "units::number")]
     pub redirects_per_second: f64,
-    /// `requests_failing`: share of a node's requests, or of its scripts, that must fail.
+    /// `requests_failing`: fires when this share of a node's requests fails, or this share of its script calls.
     #[serde(deserialize_with = "units::number")]
     pub failed_requests_ratio: f64,
-    /// `requests_failing`: share of the calls of one command that must fail.
+    /// `requests_failing`: fires when this share of the calls of one command fails.
     #[serde(deserialize_with = "units::number")]
     pub failed_command_ratio: f64,
-    /// `commands_refused`: share of a primary's requests that must fail. The condition of `fallen_requests_ratio` must hold, too.
+    /// `commands_refused`: fires when this share of a primary's requests fails, and `fallen_requests_ratio` is reached, too.
     #[serde(deserialize_with = "units::number")]
     pub failed_requests_critical_ratio: f64,
-    /// `commands_refused`: at most this share of a primary's usual requests may still succeed for the check to fire.
+    /// `commands_refused`: the second condition next to `failed_requests_critical_ratio`. The successful requests of the primary must
+    /// have fallen to this share of their usual rate, or lower.
     #[serde(deserialize_with = "units::number")]
     pub fallen_requests_ratio: f64,
-    /// `requests_failing`, `client_errors`: errors per second of one node below which the share of failures is ignored.
+    /// `requests_failing`, `client_errors`: a node with fewer errors per second is not reported, whatever share of its requests fails.
     #[serde(deserialize_with = "units::number")]
     pub errors_per_second: f64,
     /// `requests_failing`, `client_errors`: codes of errors that applications expect.
@@ -165,46 +169,49 @@ pub struct Limits {
     #[doc(hidden)]
     #[serde(deserialize_with = "units::command_names")]
     pub ignored_error_commands: Vec<String>,
-    /// `clients_near_limit`: connected clients as a share of `maxclients`.
+    /// `clients_near_limit`: allowed number of connected clients, as a share of `maxclients`.
     #[serde(deserialize_with = "units::number")]
     pub clients_ratio: f64,
-    /// `connections_refused`: new connections to one node that health probes and other monitoring tools may open.
+    /// `connections_refused`: new connections per second that health probes and other monitoring tools open to one node. Only
+    /// connections above this rate count as connections of applications.
     #[doc(hidden)]
     #[serde(deserialize_with = "units::number")]
     pub monitoring_connections_per_second: f64,
-    /// `bus_links_saturated`: a link's send buffer as a share of its limit.
+    /// `bus_links_saturated`: a cluster bus link counts as full when its send buffer reaches this share of the buffer limit.
     #[serde(deserialize_with = "units::number")]
     pub bus_link_buffer_ratio: f64,
-    /// `gossip_rate_high`: multiple of the upper bound that follows from cluster size and node timeout.
+    /// `gossip_rate_high`: fires when a node sends this many times the bus messages that are expected for the cluster size and node
+    /// timeout.
     #[serde(deserialize_with = "units::number")]
     pub gossip_factor: f64,
-    /// `gossip_rate_high`: bus messages of one node, without those published by applications.
+    /// `gossip_rate_high`: also fires when a node sends more bus messages per second than this, and more than expected. Pub/Sub
+    /// messages do not count.
     #[serde(deserialize_with = "units::number")]
     pub gossip_messages_per_second: f64,
-    /// `gossip_rate_high`: rate from which the evidence marks the finding as critical.
+    /// `gossip_rate_high`: bus messages per second from which the evidence marks the finding as critical.
     #[serde(deserialize_with = "units::number")]
     pub gossip_messages_critical_per_second: f64,
-    /// `gossip_rate_high`: bytes that one node may send over the bus for `PUBLISH`.
+    /// `gossip_rate_high`: bytes per second that one node may send over the cluster bus for `PUBLISH`.
     #[doc(hidden)]
     #[serde(deserialize_with = "units::bytes")]
     pub publish_bytes_per_second: u64,
-    /// `slots_imbalanced`: slots of the largest primary divided by the mean, minus 1.
+    /// `slots_imbalanced`: how far the number of slots of a primary may be above the mean of all primaries; 0.2 means 20 % above.
     #[serde(deserialize_with = "units::number")]
     pub slots_imbalance_ratio: f64,
-    /// `load_imbalanced`: memory, keys or commands of the primary that has most, divided by the mean, minus 1.
+    /// `load_imbalanced`: how far the memory, keys or commands of a shard may be above the mean of all shards; 0.2 means 20 % above.
     #[serde(deserialize_with = "units::number")]
     pub load_imbalance_ratio: f64,
     /// `config_risky`: how many seconds of the shard's writes the backlog should hold.
     #[serde(deserialize_with = "units::seconds")]
     pub backlog_write_seconds: f64,
-    /// `config_risky`: settings whose rule or note is turned off.
+    /// `config_risky`: names of server settings that the check does not report.
     #[doc(hidden)]
     #[serde(deserialize_with = "risky_settings::read_names")]
     pub ignored_risky_settings: Vec<String>,
     /// `too_few_primaries`: minimum number of voting primaries.
     #[serde(deserialize_with = "units::count")]
     pub voting_primaries: u32,
-    /// `lua_memory_high`: memory used by scripts.
+    /// `lua_memory_high`: memory that the scripts of one node may use.
     #[serde(deserialize_with = "units::bytes")]
     pub lua_memory_bytes: u64,
     /// `big_keys`: size from which a key is hard to migrate.
@@ -214,10 +221,11 @@ pub struct Limits {
     /// return.
     #[serde(deserialize_with = "units::seconds")]
     pub failover_recent_seconds: f64,
-    /// `failover_traffic_missing`: share of its usual commands at which the traffic of a shard is back.
+    /// `failover_traffic_missing`: after a failover, the traffic of a shard is back when it reaches this share of the usual commands
+    /// per second.
     #[serde(deserialize_with = "units::number")]
     pub failover_traffic_ratio: f64,
-    /// `failover_traffic_missing`: time over which commands are counted.
+    /// `failover_traffic_missing`: period over which the commands of a shard are counted after a failover.
     #[serde(deserialize_with = "units::seconds")]
     pub failover_traffic_seconds: f64,
     /// `keys_flushed`: how long a flush is reported.
@@ -227,7 +235,7 @@ pub struct Limits {
     #[doc(hidden)]
     #[serde(deserialize_with = "units::seconds")]
     pub save_duration_seconds: f64,
-    /// `clock_skew`: difference between the clocks of two nodes.
+    /// `clock_skew`: allowed difference between the clocks of two nodes.
     #[serde(deserialize_with = "units::seconds")]
     pub clock_skew_seconds: f64,
     /// `cert_expiring`: fires if a certificate is valid for less than this.
@@ -236,7 +244,8 @@ pub struct Limits {
 }
 
 impl Limits {
-    /// The value of each key, and of the section `expect`, as the configuration takes it; empty if it is not set.
+    /// Formats the value of each limit, and the whole section `expect`, in the syntax of the configuration file. A value that is not
+    /// set is an empty text.
     #[doc(hidden)]
     pub fn format_values(&self, expect: &Expect) -> BTreeMap<String, String> {
         let mut all = json!(self);

@@ -1,4 +1,5 @@
-//! What the child process of a server is for. A server has one child at a time, and counts three kinds as a background save.
+//! Finds out what the child process of a server does. A server has one child at a time. INFO can report a save, a full sync and an
+//! atomic slot migration all as a background save.
 
 use serde::{Deserialize, Serialize};
 
@@ -6,8 +7,8 @@ use super::cluster_view::{ClusterView, Member};
 use super::migration::{MigrationMechanism, OpenMigration};
 use super::replying_node::Node;
 
-/// Seconds by which the child of a migration can seem older than the migration. Without its log, a migration begins with the
-/// first poll that shows it.
+/// Seconds by which a child process may be older than a migration, and still count as the child that sends its slots. Without the
+/// migration log, the start of a migration is the first poll that shows it, which is later than the real start.
 const MAX_LEAD: f64 = 60.0;
 
 /// The purpose of a child process.
@@ -53,7 +54,7 @@ impl ChildProcess {
         })
     }
 
-    /// Describes what the child process does, as the words after "it is" or "it was".
+    /// Describes what the child process does, in words that follow "it is" or "it was".
     pub fn describe(self) -> &'static str {
         match self {
             Self::Save => "saving its keys",
@@ -65,7 +66,8 @@ impl ChildProcess {
     }
 }
 
-/// The nodes that may be replicas of a node. Pasted INFO does not show whose replica a node is.
+/// Lists the replicas of a node. Pasted INFO does not show whose replica a node is, so there the list also has all other nodes without
+/// a known primary.
 pub fn list_replicas<'a>(view: &'a ClusterView, node: Node<'_>) -> impl Iterator<Item = &'a Member> {
     let id = node.member.id;
     let pasted = view.members.iter().take_while(|_| view.is_pasted);

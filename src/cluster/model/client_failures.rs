@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::gap_reason::{ByReason, GapReason};
 use super::slots::{SLOT_COUNT, SlotSet};
 
-/// An estimate with its lower and upper limit.
+/// An estimated number, with the lowest and the highest value that it can have.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Limited {
     pub least: f64,
@@ -21,7 +21,8 @@ pub struct Outage {
     pub slots: u32,
     #[serde(skip)]
     pub slots_by_reason: ByReason<u32>,
-    /// The requests per second that the owners of these slots got before the fault. No server counts these requests during the outage.
+    /// Estimated requests per second that fail on these slots. No server counts them during the outage, so the estimate is the rate
+    /// that the owners had before the fault.
     pub(crate) rate: f64,
     /// By how much `rate` may be too high. `above` is by how much `rate` may be too low.
     #[serde(default)]
@@ -47,19 +48,19 @@ impl Outage {
     }
 }
 
-/// The gaps that were over when their owners replied: stalls, short pauses and quick restarts.
+/// Short outages that were already over when the owners of the slots replied to the poll: stalls, short pauses and quick restarts.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct BriefGaps {
     pub slots: u32,
-    /// The length of the longest gap. This field and `unserved` are negative as a correction: missed polls have already been counted
-    /// for more time than the stall took.
+    /// The length of the longest gap, without the time that earlier polls have counted for it. This field and `unserved` can be
+    /// negative: if a stall of 3 s made the node miss a poll that counted as 5 s, the value is -2.
     pub seconds: f64,
     /// For each reason, the number of unserved slots multiplied by the seconds for which they were not served.
     pub unserved: ByReason<f64>,
 }
 
-/// A set of shards, with one bit for each sixty-fourth of all slots. A shard has the bit of its first slot, which a failover does not
-/// change.
+/// A set of shards as a bit mask, with one bit for each range of 256 slots. A shard is identified by the range of its first slot,
+/// because a failover does not change that slot.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Shards(u64);
 
@@ -84,7 +85,7 @@ pub struct FailedRequests {
     pub passing_rate: f64,
     /// The errors that servers have counted.
     pub counted: f64,
-    /// The errors in `counted` that may belong to the same request as another error.
+    /// The number of errors in `counted` that may be duplicates, because one request can cause several errors.
     #[serde(default)]
     pub repeats: f64,
     /// The requests that hang or do not arrive, estimated by comparison with the rate before the fault.
@@ -94,9 +95,11 @@ pub struct FailedRequests {
     pub certain: f64,
     /// How many more requests than `missing` may be missing.
     pub margin: f64,
-    /// Whether the errors began before the previous poll. The counts by command are read one poll after the first error.
+    /// Whether the errors were counted over more than one poll interval, so that they began before the previous poll. That happens
+    /// because the counts by command are read only one poll after the first error.
     pub is_late: bool,
-    /// For how long before the previous poll the counted errors have gone on, if only this poll proves them to be failures.
+    /// Seconds before the previous poll in which these errors already occurred. It is set for redirects that look harmless at first,
+    /// and that only this poll proves to be failures.
     #[serde(default)]
     pub earlier_seconds: f64,
 }
@@ -114,7 +117,7 @@ impl FailedRequests {
         Duration::try_from_secs_f64(self.earlier_seconds).unwrap_or_default()
     }
 
-    /// Adds missing requests per second.
+    /// Adds requests that hang or do not arrive, at an estimated `rate` per second for `seconds`.
     pub fn add_missing(&mut self, rate: Limited, seconds: f64) {
         self.rate += rate.likely;
         self.missing += rate.likely * seconds;
@@ -127,8 +130,8 @@ impl FailedRequests {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Timeouts {
     pub are_possible: bool,
-    /// Whether the number of timeouts has no upper limit. It has a limit if only stalls hold up requests, because a stall has a
-    /// length.
+    /// Whether no upper bound for the number of timeouts is known, because the delays are lasting. If only stalls delay requests, the
+    /// length of the stalls gives such a bound.
     pub are_unlimited: bool,
 }
 
@@ -136,8 +139,8 @@ pub struct Timeouts {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct ClientFailures {
     pub down: Outage,
-    /// The slots whose owners do not reply to the exporter, while nothing else confirms an outage. It also has the reads of replicas
-    /// that are down.
+    /// The slots whose owners do not reply to the exporter, while nothing else confirms an outage. The rate also includes the reads
+    /// that went to replicas which are down.
     pub silent: Outage,
     pub failed: FailedRequests,
     /// Requests per second that succeed.
@@ -150,16 +153,16 @@ pub struct ClientFailures {
     pub timeouts: Timeouts,
     /// Whether the failures are confirmed, so that neither chance nor a late reply to the exporter explains them.
     pub is_confirmed: bool,
-    /// The commands per second of all nodes before the fault, or now if there is none.
+    /// The demand of the clients: commands per second on all nodes before the fault, or now if there is no fault.
     #[serde(default)]
     pub wanted: f64,
-    /// The part of `wanted` on which the estimates rest.
+    /// The part of `wanted` that went to nodes whose failed requests are estimated instead of counted.
     #[serde(default)]
     pub assumed: f64,
     /// Whether many of the commands in `wanted` may be parts of scripts or transactions.
     #[serde(default)]
     pub has_scripts: bool,
-    /// The shards of the silent owners.
+    /// The shards whose owner does not reply to the exporter, and whose slots are in `silent`.
     #[serde(default)]
     pub silent_shards: Shards,
     /// The shards whose owner is now known to have served nobody while it was silent.
@@ -168,7 +171,7 @@ pub struct ClientFailures {
     /// The shards whose silent owner has taken writes since the previous poll.
     #[serde(skip)]
     pub working: Shards,
-    /// The earlier gaps that this poll proves.
+    /// The short outages that this poll has detected after they ended.
     #[serde(skip)]
     pub brief: BriefGaps,
 }
@@ -210,7 +213,7 @@ impl ClientFailures {
         self.silent_shards.0 != 0 && self.silent_shards.0 & !later.working.0 == 0
     }
 
-    /// Counts the silent owners as down.
+    /// Confirms that the owners which did not reply were down: moves their slots and requests from `silent` to `down`.
     pub fn confirm_silence(&mut self) {
         let silent = std::mem::take(&mut self.silent);
         self.down.slots += silent.slots;

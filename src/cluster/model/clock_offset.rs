@@ -24,8 +24,8 @@ pub struct ClockReading {
 }
 
 impl ClockReading {
-    /// Converts the server's time to the exporter's monotonic clock, using the known offset. The result is never
-    /// outside of the exchange.
+    /// Converts the server's time to the exporter's monotonic clock, using the known offset. The result is clamped to the time between
+    /// `sent` and `received`.
     pub fn local_time(&self, offset: ClockOffset) -> MonotonicTime {
         let local = self.server.0 as f64 - f64::midpoint(offset.low, offset.high);
         MonotonicTime((local.max(0.0) as u64).clamp(self.sent.0, self.received.0.max(self.sent.0)))
@@ -51,7 +51,8 @@ impl ClockOffset {
         }
     }
 
-    /// Intersects both ranges. Returns only the newer one if they do not overlap, because then a clock was set.
+    /// Narrows this offset range with a `newer` measurement. If the ranges do not overlap, one of the clocks was set, so only the newer
+    /// range is returned.
     #[must_use]
     pub fn intersect(self, newer: Self) -> Self {
         let older = self.with_drift(newer.measured_at);

@@ -24,7 +24,7 @@ impl ClusterLabels {
         [self.owner.as_deref(), self.environment.as_deref()]
     }
 
-    /// The values that are set, each with its name in `names`.
+    /// Pairs each label that is set with its name. `names` is `KEYS` or `NAMES`.
     pub fn pair_with(&self, names: [&'static str; 2]) -> impl Iterator<Item = (&'static str, &str)> {
         names.into_iter().zip(self.values()).filter_map(|(name, value)| Some((name, value?)))
     }

@@ -14,7 +14,7 @@ use super::time::{MonotonicTime, WallTime};
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub struct NodeId([u8; 20]);
 
-/// Orders ids by their bytes. The bytes are compared as two numbers, which needs no function call.
+/// Orders ids by their bytes. For speed, the 20 bytes are compared as two integers, which avoids a function call.
 impl Ord for NodeId {
     #[inline]
     fn cmp(&self, other: &Self) -> Ordering {
@@ -100,8 +100,8 @@ pub enum FailureFlag {
     Fail,
 }
 
-/// One row of `CLUSTER NODES`, without what is not topology: ping and pong times and link states change every second
-/// and differ between the nodes of a healthy cluster.
+/// The topology columns of one row of `CLUSTER NODES`. Ping times, pong times and link states are left out, because they change every
+/// second and differ between the nodes of a healthy cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct NodeRow {
     /// Column 1.

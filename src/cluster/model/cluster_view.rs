@@ -87,7 +87,7 @@ pub struct ClusterView {
     pub query_errors: Vec<QueryError>,
     /// Highest `cluster_current_epoch` of all nodes; the last known one while no node reports it.
     pub current_epoch: Option<u64>,
-    /// The facts about the service that runs the cluster, such as whether its nodes gossip.
+    /// Properties of the provider or server type that runs the cluster, such as whether its nodes gossip.
     pub facts: ServiceFacts,
     /// For each member, by its index, the signs that it does not serve its clients.
     #[doc(hidden)]
@@ -98,30 +98,30 @@ pub struct ClusterView {
     /// The names of the pods or hosts of the members.
     #[doc(hidden)]
     pub host_names: BTreeMap<NodeId, HostName>,
-    /// For each address that was not queried because the exporter may open no more files, the error.
+    /// The errors of the addresses that were not queried because the exporter had reached its limit of open files.
     #[doc(hidden)]
     pub out_of_files: Vec<QueryError>,
     /// `limits.memory_used_ratio`, so that steps and `repair` judge a full node as the checks do; `None` for the default.
     #[doc(hidden)]
     pub memory_used_ratio: Option<f64>,
-    /// What printed commands need for TLS.
+    /// The TLS options for the command lines that the exporter prints.
     #[doc(hidden)]
     pub tls_options: TlsOptions,
-    /// How people run printed commands.
+    /// How a person starts the programs in printed command lines, and logs in.
     #[doc(hidden)]
     pub operator: Arc<Operator>,
     /// The ACL user with which the exporter logs in; `None` for replies from a file.
     #[doc(hidden)]
     pub exporter_user: Option<Arc<str>>,
-    /// Whether the replies are from pasted text. A member without a snapshot has not failed to reply then.
+    /// Whether the replies are from pasted text. If so, a member without a snapshot is only missing in that text, and need not be down.
     #[doc(hidden)]
     pub is_pasted: bool,
-    /// The keys that the configuration lists, in its order.
+    /// What this poll has read of the keys under `watched_keys`, in the order of the configuration.
     #[doc(hidden)]
     pub watched_keys: Vec<WatchedKey>,
-    /// The ids, ascending, with their indices in `members`.
+    /// The id of each member with its index in `members`, sorted by id.
     by_id: Vec<(NodeId, usize)>,
-    /// The replicating members as pairs of the id of their primary and their own index in `members`, ascending by that id.
+    /// For each member that replicates a node: the id of that node, and the member's own index in `members`. Sorted by id.
     by_primary: Vec<(NodeId, usize)>,
     rows: peer_rows::RowIndex,
     pub(crate) cache: cache::ViewCache,
@@ -149,7 +149,8 @@ pub struct ReportedTable {
 }
 
 impl ClusterView {
-    /// Returns why a result about all nodes is unknown, if the exporter had no file descriptors for some nodes.
+    /// Returns a reason such as "not all nodes were queried (…)" if the exporter had no file descriptors for some nodes. A result about
+    /// the whole cluster is then unknown.
     #[doc(hidden)]
     pub fn find_lack_of_files(&self) -> Option<String> {
         self.out_of_files.first().map(|error| format!("not all nodes were queried ({error})"))
@@ -202,7 +203,8 @@ impl ClusterView {
         self.member(member.primary?)
     }
 
-    /// The node that serves the slots of a failed primary now. Without a shard id, it is a guess: the replica that was promoted last.
+    /// Finds the node that has taken over the slots of a failed primary. If no owner is known to be in the same shard, the result is a
+    /// guess: the promoted replica with the highest epoch.
     #[doc(hidden)]
     pub fn find_successor(&self, failed: &Member) -> Option<&Member> {
         if !failed.is_primary() || failed.owns_slots() {
@@ -256,13 +258,15 @@ impl ClusterView {
             .find(|member| member.owns_label)
     }
 
-    /// A time of day for a summary, such as `03:14:58 UTC`. A message can arrive late, so it has no time like "2 min ago".
+    /// Formats a time of day for the summary of a finding, such as `03:14:58 UTC`. A relative time like "2 min ago" would be wrong in a
+    /// notification that arrives late.
     #[doc(hidden)]
     pub fn format_time(&self, at: MonotonicTime) -> String {
         format!("{} UTC", self.wall_clock.to_wall_time(at).to_date_and_time().1)
     }
 
-    /// A member for commands that any node can run: a primary that replies if possible.
+    /// Chooses a member for a command that any node can run. It prefers a primary that replies, but falls back to a member that does
+    /// not reply.
     pub fn any_replying_member(&self) -> Option<&Member> {
         let reachable = self.members.iter().filter(|member| member.target.is_some());
         reachable.min_by_key(|member| (!member.is_up(), member.is_failed, !member.is_primary()))

@@ -1,8 +1,8 @@
 //! Which commands are requests of applications. This is their only definition.
 //!
-//! A request is every command except logins, and what sets up a connection, replicates, copies keys, monitors or administers a server. So no
-//! command of this exporter, of another one or of a health probe is a request. Servers count the commands inside scripts like
-//! all others, so these cannot be left out.
+//! Every command is a request, except logins and commands that set up a connection, replicate, copy keys, or monitor or administer a
+//! server. So the commands of exporters and health probes are not requests. Commands that run inside scripts do count, because servers
+//! do not count them separately.
 
 use std::borrow::Borrow;
 use std::ops::Deref;
@@ -33,7 +33,7 @@ const OVERHEAD: &str = "acl asking bgrewriteaof bgsave client cluster command co
 const REQUEST_SUBCOMMANDS: &str = "cluster|shards cluster|slots";
 const OVERHEAD_SUBCOMMANDS: &str = "function|dump function|kill function|list function|stats script|kill";
 
-/// What a primary sends to its replicas besides the writes to keys.
+/// Commands that a primary sends to its replicas, in addition to the writes to keys.
 const ALSO_REPLICATED: &str = "exec flushall flushdb function multi script spublish swapdb";
 
 /// Requests that write to keys.
@@ -47,7 +47,7 @@ const WRITES: &str = "append ardel ardelrange arinsert armset arring arseek arse
     xsetid xtrim zadd zdiffstore zincrby zinterstore zmpop zpopmax zpopmin zrangestore zrem zremrangebylex zremrangebyrank \
     zremrangebyscore zunionstore";
 
-/// Endings of the writes of modules, as in `json.set` or `bf.madd`.
+/// Name endings by which the write commands of modules are recognised, as in `json.set` or `bf.madd`.
 const MODULE_WRITES: &str = "add addnx alter append clear create decrby del forget incrby insert insertnx loadchunk merge \
     multby pop reserve set toggle trim";
 

@@ -21,7 +21,8 @@ pub fn replace_in_lines(text: &str) -> String {
         .collect()
 }
 
-/// Puts a name of several words in quotation marks, so that its words do not read as the exporter's. A zone can have any name.
+/// Puts a name that contains spaces in quotation marks, so that it cannot be mistaken for a part of the exporter's sentence. For
+/// example, an availability zone can have any name.
 pub fn quote_free_text(name: &str) -> Cow<'_, str> {
     if !name.contains(char::is_whitespace) {
         return Cow::Borrowed(name);

@@ -50,14 +50,14 @@ pub const MOVED: &str = "MOVED";
 /// The code of a request whose keys are on both nodes of a migration.
 pub const TRYAGAIN: &str = "TRYAGAIN";
 
-/// The codes that show a state of the server. The checks of that state report them.
+/// The codes that a state of the server causes, such as loading or full memory. The check for that state reports them.
 pub const REPORTED_ELSEWHERE: [&str; 7] =
     ["BUSY", "CLUSTERDOWN", "LOADING", "MASTERDOWN", "MISCONF", "NOREPLICAS", "OOM"];
 
 /// The codes that no application expects: the server refuses a request that it will never run.
 pub const PERMANENT_REFUSALS: [&str; 2] = ["CROSSSLOT", NOPERM];
 
-/// The code of a call of a script that the node lacks.
+/// The code for a call of a script that the node does not have in its cache.
 pub const NOSCRIPT: &str = "NOSCRIPT";
 
 /// The code of a command that the user may not run.

@@ -40,7 +40,7 @@ pub struct LoggedEvent {
 pub enum Event {
     /// The topology changed.
     TopologyChanged(NodeChange),
-    /// The commands of a shard are back after its failover.
+    /// After a failover, the commands of clients reach the shard again.
     TrafficReturned {
         /// Label of the new primary.
         node: Arc<str>,
@@ -172,7 +172,7 @@ impl EventLog {
         all
     }
 
-    /// The longest stall with a known cause that a node had when a poll showed its failover.
+    /// Finds the longest stall of `node` that has a known cause, and that can explain a failover seen at this time.
     fn find_stall(&self, node: NodeId, failover_seen_at: MonotonicTime) -> Option<&Stall> {
         let stalls = self.rings.iter().flatten().filter_map(|record| match &record.event {
             Event::NodeStalled(stall) if stall.node == node && stall.cause != StallCause::Unknown => {
@@ -183,7 +183,7 @@ impl EventLog {
         stalls.filter(|stall| stall.explains(failover_seen_at)).max_by(|a, b| a.seconds.total_cmp(&b.seconds))
     }
 
-    /// Finds the stall that explains the event of a failover; `None` for other events.
+    /// If `record` is a failover, finds the stall of the former primary that explains it.
     #[doc(hidden)]
     pub fn find_cause_of_failover(&self, record: &LoggedEvent) -> Option<&Stall> {
         let Event::TopologyChanged(NodeChange { change: TopologyChange::Failover { before_id, .. }, .. }) =
@@ -194,7 +194,8 @@ impl EventLog {
         self.find_stall(before_id, record.seen_at)
     }
 
-    /// Whether an event is the change of role or slots of one of the two nodes of a failover.
+    /// Whether an event is only a side effect of a failover: a change of role or slots on the old or the new primary, at about the same
+    /// time.
     #[doc(hidden)]
     pub fn is_part_of_failover(&self, record: &LoggedEvent) -> bool {
         let Event::TopologyChanged(event) = &record.event else { return false };
@@ -213,7 +214,7 @@ impl EventLog {
             && self.rings.iter().flatten().any(is_its_failover)
     }
 
-    /// Lists the events of the poll at this time, which must be the last poll.
+    /// Lists the events of the latest poll. `at` must be the time of that poll.
     #[doc(hidden)]
     pub fn list_seen_at(&self, at: MonotonicTime) -> Vec<&LoggedEvent> {
         let mut all = Vec::new();

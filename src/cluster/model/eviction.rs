@@ -28,8 +28,8 @@ impl Eviction {
         info.text("maxmemory_policy").map(Self::parse)
     }
 
-    /// The share of a node's keys that this policy can evict, from the number of all keys and of those with a TTL. It is also about
-    /// their share of the memory.
+    /// The share of a node's keys that this policy can evict. The argument is the number of all keys, and the number of keys with a
+    /// TTL. The result also serves as an estimate of the evictable share of the memory.
     pub(crate) fn measure_share(self, (keys, with_ttl): (u64, u64)) -> f64 {
         match self {
             Self::NoKeys => 0.0,

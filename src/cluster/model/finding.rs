@@ -70,7 +70,8 @@ impl CheckState {
         }
     }
 
-    /// Unknown instead of clear, if there is a reason. Findings count whatever else is not known.
+    /// Turns a clear result into an unknown one if a `reason` is given. A firing result stays, because its findings hold despite
+    /// missing data.
     #[must_use]
     pub fn or_unknown(self, reason: Option<impl Into<String>>) -> Self {
         match (self, reason) {
@@ -115,14 +116,14 @@ pub struct Finding {
     /// The situation that the finding describes: the section of the check's runbook with the steps. Empty if the runbook has the same
     /// steps for all findings.
     pub situation: &'static str,
-    /// What the steps of the runbook name: nodes by role, and values.
+    /// The values for the placeholders in the steps of the runbook, such as the nodes that `REPLICA` stands for.
     pub placeholders: Vec<(&'static str, Placeholder)>,
-    /// Whether the keys of the finding's shard may exist in one place only. Until that is resolved, other findings lack the steps
-    /// that can delete that copy.
+    /// Whether the keys of the finding's shard may exist in one place only. While that is so, other findings leave out the steps that
+    /// could delete this last copy.
     pub guards_last_copy: bool,
-    /// The check that explains this finding if it fires in the same shard, although it does not explain all findings of this check.
-    /// The steps of that cause are shown. Alertmanager does not inhibit the alert, but a P2 or P3 does not begin while the alert of
-    /// the cause is due.
+    /// The code of a check that explains this finding if it fires in the same shard. It is for a cause that explains only some findings
+    /// of this check. The steps of the cause are then shown. Alertmanager does not inhibit this finding's alert, but a P2 or P3 alert
+    /// does not begin while the alert of the cause is due.
     pub caused_by: Option<&'static str>,
     /// Another finding, in any shard, whose steps also repair this finding. While the other finding is open, this finding counts as
     /// its consequence and shows no competing steps. Unlike `caused_by`, this field holds back no alert.
@@ -142,7 +143,7 @@ pub struct Finding {
     /// problem, and is no new problem itself.
     #[doc(hidden)]
     pub over_since: Option<MonotonicTime>,
-    /// The name of the problem, if the name that the check gives to its findings is too general.
+    /// A specific title for this finding, if the title of its check is too general.
     #[doc(hidden)]
     pub title: Option<&'static str>,
     /// If the finding only reports a consequence of a node's failure: the label of that node, and the time of the consequence.
@@ -151,7 +152,7 @@ pub struct Finding {
     /// The larger problem that the finding is a part of.
     #[doc(hidden)]
     pub group: Option<Arc<NodeGroup>>,
-    /// Whether the finding has the summary and the steps of its group.
+    /// Whether this finding represents its `group`, and so shows the summary and the steps of the whole group.
     #[doc(hidden)]
     pub carries_group: bool,
     /// The statistics of the finding's nodes that rose when the finding opened, the largest rise first.
@@ -285,14 +286,14 @@ impl Finding {
         self.with_words(name, vec![word.to_string()])
     }
 
-    /// Sets a word that differs in each repetition of a command.
+    /// Sets several values for a word in the commands of the runbook. The command is repeated for each value.
     #[must_use]
     pub fn with_words(mut self, name: &'static str, words: Vec<String>) -> Self {
         self.placeholders.push((name, Placeholder::Words(words)));
         self
     }
 
-    /// The nodes that have a role.
+    /// The nodes that this placeholder in the steps stands for; empty if it is not set.
     #[doc(hidden)]
     pub fn nodes_with_role(&self, role: &str) -> &[NodeId] {
         match self.placeholders.iter().find(|(name, _)| *name == role) {
@@ -343,11 +344,11 @@ impl Finding {
 /// What a finding is about. Only the parts that apply are set; without any it is the whole cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Subject {
-    /// Shard.
+    /// The name of the affected shard.
     pub shard: Option<Arc<str>>,
     /// Labels of the nodes.
     pub nodes: Vec<Arc<str>>,
-    /// Slots.
+    /// The affected slots.
     pub slots: Option<SlotSet>,
 }
 
@@ -412,8 +413,8 @@ pub fn list_shown_evidence(finding: &Finding) -> impl Iterator<Item = (&'static 
     shown.map(|(key, value)| (name_evidence(key), value))
 }
 
-/// Returns the name that people read for a key of the evidence. Two keys of the JSON use `lost` for wasted memory, and cannot change
-/// because they are released.
+/// Returns the name under which a key of the evidence is shown to people. `lost` and `lost_limit` mean wasted memory, but must keep
+/// their names in the JSON for compatibility.
 fn name_evidence(key: &'static str) -> &'static str {
     match key {
         "lost" => "wasted",

@@ -34,7 +34,7 @@ pub fn format_percent(ratio: f64) -> String {
     }
 }
 
-/// Writes a busy share in whole percent. It changes too fast for more digits.
+/// Formats the share of time in which a node is busy, in whole percent. The value changes too fast for more digits.
 pub fn format_busy(share: f64) -> String {
     format!("{:.0} %", share * 100.0)
 }
@@ -45,7 +45,7 @@ pub fn format_rate(per_second: f64) -> String {
 }
 
 pub fn format_number(number: f64) -> String {
-    // The sum of no numbers is -0.
+    // Drops the sign, because an empty sum of floats is -0, which would be printed as `-0.0`.
     let number = number.abs();
     if number < 9.95 { format!("{number:.1}") } else { format!("{number:.0}") }
 }
@@ -115,7 +115,7 @@ pub fn join_first(items: impl IntoIterator<Item: Display>, limit: usize) -> Stri
     }
 }
 
-/// Makes a text the beginning of a sentence.
+/// Converts the first letter to upper case.
 pub fn capitalize(text: &str) -> String {
     let mut letters = text.chars();
     letters.next().map(|first| first.to_ascii_uppercase()).into_iter().chain(letters).collect()

@@ -1,9 +1,8 @@
 //! Which nodes run on the same machine, and its memory.
 //!
-//! Nodes that announce the same address need not share a machine: several machines can be behind one NAT address, with a port
-//! each, and INFO shows no difference. It is certain for loopback addresses, and for an address that a node found on a network
-//! interface of its own machine, which it announces if `cluster-announce-ip` is not set. An address to which a node has bound a
-//! socket is one of its own machine, too.
+//! Nodes that announce the same address need not share a machine: several machines can be behind one NAT address, with a port each, and
+//! INFO shows no difference. So an address counts as one machine only in three cases: it is a loopback address, a node announces it
+//! without `cluster-announce-ip` being set, or a node has bound a socket to it.
 
 use super::address::is_loopback;
 use super::check_limits::Limits;
@@ -12,7 +11,7 @@ use super::grouping::group_by;
 use super::replying_node::Node;
 use super::service::ServiceFacts;
 
-/// The replying nodes by the address that they announce.
+/// The replying nodes, grouped by the host that they announce.
 pub struct Hosts<'a> {
     facts: &'a ServiceFacts,
     /// The configured `host_memory_bytes`.
@@ -40,7 +39,8 @@ fn fold_field(nodes: &[Node<'_>], field: &str, fold: fn(u64, u64) -> u64) -> Opt
     nodes.iter().filter_map(|node| node.unsigned(field)).reduce(fold)
 }
 
-/// The name of the host that a member announces; the label of the node where addresses are not those of hosts.
+/// The host that a member announces. If it announces none, or if the addresses of the service do not identify machines, the member's
+/// label is used instead.
 fn host_name<'a>(facts: &ServiceFacts, member: &'a Member) -> &'a str {
     match &member.announced_address {
         _ if !facts.addresses_are_hosts => &member.label,
@@ -89,9 +89,9 @@ impl<'a> Hosts<'a> {
         host.nodes.iter().find(|node| node.member.id == member.id).map_or(&[], std::slice::from_ref)
     }
 
-    /// The memory that nodes on one machine can use together, in bytes: the configured `host_memory_bytes`, else the memory
-    /// of the machine, else what follows from their `maxmemory` on a managed service. In a container, servers report the
-    /// memory of the machine, too.
+    /// The memory that the nodes on one machine can use together, in bytes. It is the configured `host_memory_bytes`, else INFO
+    /// `total_system_memory`, else an estimate from their `maxmemory` on a managed service. Servers in a container also report the
+    /// memory of the whole machine.
     pub fn memory_size(&self, nodes: &[Node<'_>]) -> Option<u64> {
         let known = self.configured_memory.or_else(|| fold_field(nodes, "total_system_memory", u64::max));
         if known.is_some_and(|bytes| bytes > 0) {
@@ -128,7 +128,8 @@ impl<'a> Hosts<'a> {
     }
 }
 
-/// The address of the host of a member, also if it does not reply; `None` where addresses are not those of hosts.
+/// The host that a member announces, even if the member does not reply; `None` if the addresses of the service do not identify
+/// machines.
 pub fn find_host<'a>(view: &ClusterView, member: &'a Member) -> Option<&'a str> {
     if !view.facts.addresses_are_hosts {
         return None;

@@ -18,7 +18,7 @@ pub enum Effect {
     TwoPrimaries,
     /// Commands work, but are redirected, or fail if they use several keys.
     Redirected,
-    /// Clients fail that connect or follow a redirect. Those with an open connection to the owner are served.
+    /// Clients fail if they open a new connection or follow a redirect. Clients with an open connection to the owner are served.
     NewClientsFail,
 }
 
@@ -53,8 +53,8 @@ pub struct Impact {
     pub effect: Effect,
     /// Affected share of the 16384 slots, 0 to 1.
     pub slots_ratio: f64,
-    /// The commands that these slots had before the fault; `None` if that is not known. The failing commands of a whole
-    /// cluster include the requests that fail on other slots.
+    /// The commands that clients sent to these slots before the fault; `None` if that is not known. In the impact of a whole cluster,
+    /// requests that fail on other slots are included.
     pub commands: Option<CommandShare>,
 }
 
@@ -71,7 +71,8 @@ impl Impact {
         Self { effect: Effect::NewClientsFail, slots_ratio: slots.share(), commands: None }
     }
 
-    /// The affected share of all commands; `None` if it is not known. If all slots are affected, it needs no measured commands.
+    /// The affected share of all commands; `None` if it is not known. If all slots fail or have two primaries, it is 1 even without a
+    /// measured rate.
     #[doc(hidden)]
     pub fn commands_ratio(&self) -> Option<f64> {
         let affects_all = self.slots_ratio >= 1.0 && Effect::EXPORTED.contains(&self.effect);

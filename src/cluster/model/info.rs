@@ -34,11 +34,11 @@ impl Number {
 #[derive(Clone)]
 pub struct Info {
     values: Box<str>,
-    /// End of each value.
+    /// For each line, the position in `values` at which its value ends.
     ends: Box<[u32]>,
     layout: Arc<InfoLayout>,
-    /// `run_id`, like the next two fields, is parsed only once, because each tracker reads all three to detect a restart or a reset.
-    /// The trackers share this string.
+    /// The parsed `run_id`, shared with the trackers. This field and the next two are cached, because each tracker reads all three to
+    /// detect a restart or a reset of the statistics.
     pub(super) run_id: Option<Arc<str>>,
     pub(super) uptime: Option<u64>,
     pub(super) commands: Option<u64>,
@@ -139,7 +139,7 @@ impl Info {
         }))
     }
 
-    /// Whether the text has the heading `# name`, even without lines below it.
+    /// Whether the text has a heading that begins with `# name`, even without lines below it.
     pub fn has_section(&self, name: &str) -> bool {
         self.layout.sections.iter().any(|section| section.starts_with(name))
     }

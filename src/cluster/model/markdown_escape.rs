@@ -1,6 +1,6 @@
 //! Keeps a name from becoming markup in Markdown.
 
-/// Puts a backslash before each mark. An underscore within a word is no markup, and stays as it is.
+/// Puts a backslash before each character that has a meaning in Markdown. An underscore within a word has none, and stays as it is.
 pub fn escape_markdown(word: &str) -> String {
     let chars = Vec::from_iter(word.chars());
     let mut escaped = String::new();

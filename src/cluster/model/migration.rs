@@ -60,8 +60,8 @@ pub struct MigrationLogEntry {
     pub source: Option<NodeId>,
     /// Node that receives the slots.
     pub target: Option<NodeId>,
-    /// Whether this node knows why the migration ended: on Valkey the source, on Redis the target. The other one only sees
-    /// that the connection was lost, also if it was cancelled.
+    /// Whether this node knows why the migration ended: on Valkey the source does, and on Redis the target. The other node only sees a
+    /// lost connection, even if the migration was cancelled.
     pub knows_outcome: bool,
     /// Status, the same for all servers.
     pub status: MigrationStatus,
@@ -130,13 +130,14 @@ pub struct OpenMigration {
     pub source: Option<NodeId>,
     /// Node that receives the slots.
     pub target: Option<NodeId>,
-    /// Whether it has ended, and only a marker of it is left on a node: see [`ClusterView::is_left_over`].
+    /// Whether the migration has ended, although a node still shows the slot as migrating or importing: see
+    /// [`ClusterView::is_left_over`].
     ///
     /// [`ClusterView::is_left_over`]: super::cluster_view::ClusterView::is_left_over
     pub is_left_over: bool,
     /// When the migration began: as reported by the server, else when it was first seen.
     pub started_at: Option<MonotonicTime>,
-    /// Keys that are still on the source, in those of the slots that were counted.
+    /// Number of keys that are still on the source. Only the slots whose keys were counted are included.
     pub keys_remaining: Option<u64>,
     /// Bytes that the target of an atomic migration has received since the server started: INFO
     /// `total_net_repl_input_bytes` (Redis), whose migration log has no acknowledgements, or

@@ -61,10 +61,10 @@ pub struct NodeSnapshot {
     /// Whether the node table in `cluster_nodes` has probably changed, and the poll had no time to read it again.
     #[doc(hidden)]
     pub is_table_outdated: bool,
-    /// The last pongs of the node table, once the daemon has moved them out of `cluster_nodes` to share them between polls.
+    /// The `last_pongs` of `cluster_nodes`, after `share_pongs` has moved them here so that several polls can share one copy.
     #[doc(hidden)]
     pub shared_pongs: Option<Arc<[(NodeId, WallTime)]>>,
-    /// The doubtful links of the node table, ascending by id; `None` if there are none.
+    /// The bus links whose ping and pong times suggest that they do not work, ascending by peer id; `None` if there are none.
     #[doc(hidden)]
     pub doubtful_links: Option<Arc<[DoubtfulLink]>>,
     /// `CLUSTER MYSHARDID` (Redis 7.2, Valkey 7.2 and later)
@@ -88,10 +88,10 @@ pub struct NodeSnapshot {
     pub latency_events: CommandResult<Vec<LatencyEvent>>,
     /// `INFO commandstats`; not queried with every poll
     pub command_stats: CommandResult<Arc<Info>>,
-    /// The numbers in `command_stats`; `None` if these are missing.
+    /// The parsed counters of `command_stats`; `None` without that reply.
     #[doc(hidden)]
     pub command_counts: Option<Arc<CommandCounts>>,
-    /// `queried_at` of the poll that read `command_stats`; `None` if these are missing.
+    /// `queried_at` of the poll that read `command_stats`; `None` without that reply.
     #[doc(hidden)]
     pub command_stats_at: Option<MonotonicTime>,
     /// `INFO latencystats` (opt-in; 7.0 and later)
@@ -104,7 +104,7 @@ pub struct NodeSnapshot {
     pub slot_stats: CommandResult<Vec<SlotStat>>,
     /// `HOTKEYS GET` (opt-in; Redis 8.6, Valkey 9.2 and later)
     pub hot_keys: CommandResult<Vec<HotKey>>,
-    /// `ACL USERS`; unsupported, too, if the exporter's user may not run it
+    /// `ACL USERS`. A missing permission is reported as `Unsupported`, too.
     #[doc(hidden)]
     pub user_names: CommandResult<Arc<BTreeSet<String>>>,
     /// When the certificates of the newest TLS handshake with the node expire.
@@ -125,13 +125,14 @@ pub struct NodeSnapshot {
     /// in `info` and `error_counts` are without these reads.
     #[doc(hidden)]
     pub own_reads: Option<OwnReads>,
-    /// The errors that the metrics leave out; `None` if the exporter watches no keys.
+    /// The errors that the node had counted before the exporter first saw it, which the metrics subtract; `None` if the exporter
+    /// watches no keys.
     #[doc(hidden)]
     pub earlier_errors: Option<EarlierErrors>,
     /// The result of the newest probe with a new connection.
     #[doc(hidden)]
     pub connection_probe: ConnectionProbe,
-    /// The PINGs between the polls.
+    /// The results of the PINGs that the exporter sends between polls to detect stalls.
     #[doc(hidden)]
     pub pings: Pings,
     /// Whether the replies were pasted, so that sections of INFO may be missing.
@@ -168,7 +169,7 @@ pub struct CertificateExpiry {
 /// A complete key count of one node, slot by slot. It takes many requests, and keys can change in between.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct KeyCount {
-    /// Smallest `DBSIZE`; it is queried before and after the slots of each request.
+    /// The smallest `DBSIZE` during the count. Each request queries it before and after its slots.
     pub total_keys: u64,
     /// The counted slots: those that the node owned or imported when the count began, or all.
     pub slots: SlotSet,
@@ -214,7 +215,7 @@ pub struct DeniedCommand {
 /// Parsed reply to `CLUSTER INFO`.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ClusterInfo {
-    /// `cluster_state` is `ok`: only the view of this node.
+    /// Whether `cluster_state` is `ok`. Other nodes can report another state.
     pub state_ok: bool,
     /// `cluster_known_nodes`
     pub known_nodes: u64,
@@ -244,22 +245,22 @@ impl ClusterInfo {
         })
     }
 
-    /// Lines that count the messages published by applications.
+    /// The fields of `CLUSTER INFO` that count the Pub/Sub messages which the node has sent over the bus.
     pub const PUBLISHED_MESSAGES: [&str; 2] =
         ["cluster_stats_messages_publish_sent", "cluster_stats_messages_publishshard_sent"];
 
-    /// Sum of these lines. Servers write no line for messages that were never sent.
+    /// Adds up these fields of `CLUSTER INFO`. A missing field counts as 0, because servers leave out message counters that are zero.
     pub fn sum_lines(&self, lines: &[&str]) -> u64 {
         lines.iter().filter_map(|line| self.lines.unsigned(line)).fold(0, u64::saturating_add)
     }
 
-    /// Handovers that the node has requested from its primary. `FORCE` and `TAKEOVER` send no request.
+    /// Number of manual failovers that the node has requested from its primary. `FORCE` and `TAKEOVER` send no request.
     #[doc(hidden)]
     pub fn count_handover_requests(&self) -> u64 {
         self.sum_lines(&["cluster_stats_messages_mfstart_sent"])
     }
 
-    /// Handovers that the node's replicas have requested.
+    /// Number of manual failovers that the node's replicas have requested from it.
     #[doc(hidden)]
     pub fn count_received_handover_requests(&self) -> u64 {
         self.sum_lines(&["cluster_stats_messages_mfstart_received"])

@@ -1,4 +1,4 @@
-//! What printed commands must know about the person who runs them.
+//! Adapts printed command lines to how a person starts the programs and logs in.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -10,7 +10,8 @@ use super::shell_quote::quote_for_shell;
 pub const EXPORTER: &str = "redis-cluster-exporter";
 pub const REDIS_CLI: &str = "redis-cli";
 
-/// How a person calls the programs and logs in. Key `operator:` of a cluster, and what follows from its other keys.
+/// How a person starts `redis-cli` and the exporter, and logs in. The values come from the key `operator:` of a cluster, and from its
+/// seeds and credentials.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Operator {
     /// The ACL user whose password is in `REDISCLI_AUTH`; `None` for the user `default`.
@@ -34,7 +35,8 @@ pub struct Operator {
 }
 
 impl Operator {
-    /// The words with which a person starts one of the two programs.
+    /// The command with which a person starts `program`, which is `redis-cli` or the exporter. If the configured command ends in ` --`,
+    /// as with `kubectl exec`, the name of the program is appended.
     pub fn write_call(&self, program: &str) -> String {
         match if program == EXPORTER { &self.exporter } else { &self.redis_cli } {
             Some(words) if words.ends_with(" --") => format!("{words} {program}"),
@@ -43,21 +45,24 @@ impl Operator {
         }
     }
 
-    /// Whether a person starts the exporter in a container, where the variables of their shell do not arrive.
+    /// Whether a person starts the exporter with a command such as `kubectl exec`, which does not pass the password variable of their
+    /// shell into the container.
     pub fn uses_exec(&self) -> bool {
         self.exporter
             .as_ref()
             .is_some_and(|words| words.split(' ').any(|word| word == "exec") && !words.contains("CLI_AUTH"))
     }
 
-    /// The words that start the exporter with keys on its input or output, which a terminal would damage.
+    /// The command that starts the exporter, without the flags that allocate a terminal (`-t`, `--tty`). It is for commands that read
+    /// or write dumped keys, which a terminal would damage.
     pub fn write_call_without_terminal(&self) -> String {
         let call = self.write_call(EXPORTER);
         let words = call.split(' ').filter(|word| !["-t", "--tty"].contains(word));
         Vec::from_iter(words.map(|word| if ["-it", "-ti"].contains(&word) { "-i" } else { word })).join(" ")
     }
 
-    /// A finished command line as a person types it.
+    /// Adds the configured way to start `redis-cli`, and the `--user` option, to a command line of `redis-cli`. Other lines stay
+    /// unchanged.
     pub fn adapt_line(&self, line: &str) -> String {
         match line.split_once(' ') {
             Some((REDIS_CLI, rest)) => {
@@ -68,7 +73,7 @@ impl Operator {
         }
     }
 
-    /// The option that names the user, which both programs have; empty for the user `default`.
+    /// The option `--user NAME`, which both `redis-cli` and the exporter accept; empty for the user `default`.
     pub fn write_user_option(&self) -> String {
         self.username.as_ref().map_or_else(String::new, |name| format!("--user {}", quote_for_shell(name)))
     }
@@ -99,7 +104,7 @@ impl Operator {
             None => return None,
         };
 
-        // A variable of the shell may not reach a program that another one starts.
+        // `REDISCLI_AUTH` may not reach a program that is started through a wrapper command.
         if self.redis_cli.is_some() || self.exporter.is_some() {
             text +=
                 "; without that variable, `repair` asks for the login, and `redis-cli` does with `--askpass`";

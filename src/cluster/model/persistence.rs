@@ -17,7 +17,7 @@ pub enum Persistence {
 }
 
 impl Persistence {
-    /// What a node reports; `None` if it refuses CONFIG GET and does not write an AOF.
+    /// Reads how a node persists its data; `None` if it writes no AOF and its setting `save` is not known.
     pub fn from_snapshot(snapshot: &NodeSnapshot) -> Option<Self> {
         if snapshot.text("aof_enabled") == Some("1") {
             return Some(Self::EveryWrite);

@@ -9,7 +9,8 @@ use super::info::Info;
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ServerVersion([u32; 3]);
 
-/// A feature that no reply to the exporter shows. All others are learned from replies, and do not belong here.
+/// A server feature that the exporter can only infer from the version. A feature that shows in a reply is detected there, and does not
+/// belong here.
 #[derive(Clone, Copy, Debug)]
 pub enum Feature {
     /// `CONFIG GET` takes several names.
@@ -18,7 +19,7 @@ pub enum Feature {
     ExpiryTimes,
     /// `CLUSTER ADDSLOTSRANGE` and `CLUSTER DELSLOTSRANGE`.
     SlotRanges,
-    /// `CLUSTER MYSHARDID`. `repair` must not find that out by an error reply.
+    /// `CLUSTER MYSHARDID`. `repair` checks the version, so that it does not cause an error reply by trying the command.
     ShardIds,
     /// `SPUBLISH` and `SSUBSCRIBE`.
     ShardedChannels,
@@ -28,7 +29,8 @@ pub enum Feature {
     LightPublishMessages,
     /// No command shows the keys of slots that the node neither owns nor imports.
     HiddenForeignKeys,
-    /// `cluster-slot-stats-enabled` names what is measured. Its value `yes` includes memory.
+    /// `cluster-slot-stats-enabled` accepts the kinds of statistics to collect, such as `cpu`. Its value `yes` also turns on the memory
+    /// statistics.
     KindsOfSlotStats,
     /// When a primary loses a slot, its replicas delete the keys of that slot, too.
     ReplicatedSlotLoss,

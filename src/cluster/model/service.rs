@@ -27,11 +27,12 @@ pub struct Service {
     pub title: &'static str,
     /// Endings of the host names that the service gives to its clusters; `*` is a region.
     pub domains: &'static [&'static str],
-    /// What the service refuses although Redis has it, in groups: commands, with a subcommand if only that is refused.
+    /// The Redis commands that the service refuses, in groups. An entry such as `CONFIG` covers all subcommands, and `CONFIG SET` only
+    /// one.
     pub refused_commands: &'static [&'static [&'static str]],
     /// Whether a user can be given the right to run a command that the service refuses with `NOPERM`.
     pub can_grant_rights: bool,
-    /// Whether nodes that announce different addresses run on different machines, and those with one address on one.
+    /// Whether an announced address identifies a machine: nodes with the same address share a machine, and other nodes do not.
     pub addresses_are_hosts: bool,
     /// Whether nodes observe each other and decide on failovers by votes, as nodes of Redis Cluster do.
     pub has_gossip: bool,
@@ -49,20 +50,20 @@ pub struct Service {
     pub change_user: Instruction,
     /// What to use instead of BGSAVE.
     pub save_data: Instruction,
-    /// Who repairs roles, addresses and slots of nodes, for which the commands are refused.
+    /// What to do instead of the commands that repair the roles, addresses and slots of nodes.
     pub repair_cluster: Instruction,
 }
 
-/// How a user does something that has no command of the server there.
+/// How a user carries out an administrative action on a service, such as changing a setting.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Instruction {
-    /// A sentence.
+    /// The instruction as a sentence.
     pub text: &'static str,
     /// A command line of the provider, with names to fill in as capitals; `None` if there is none.
     pub shell_command: Option<&'static str>,
 }
 
-/// The facts that hold for the servers of one cluster.
+/// The properties of the servers of one cluster, combined from the table of services, the replies and the configuration.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ServiceFacts {
     /// The service; [`SELF_HOSTED`] if none was configured or recognised.
@@ -92,7 +93,7 @@ pub struct ServiceSettings {
     pub service: Option<&'static Service>,
     /// Key `service_facts`.
     pub facts: FactSettings,
-    /// Host names of the configured seeds. They can show the service.
+    /// Host names of the configured seeds. The service can be recognised by their domain.
     pub seed_hosts: Vec<String>,
     /// Whether connections to the nodes use TLS.
     pub uses_tls: bool,
@@ -150,7 +151,7 @@ impl Service {
         SERVICES.into_iter().find(|service| service.name == name)
     }
 
-    /// The service whose clusters have such host names.
+    /// Finds the service by the domain of a host name.
     pub fn find_by_host(host: &str) -> Option<&'static Self> {
         let host = host.to_ascii_lowercase();
         let matches = |domain: &&str| match domain.split_once('*') {
@@ -162,7 +163,7 @@ impl Service {
 }
 
 impl ServiceFacts {
-    /// What holds for a service if nothing else is known.
+    /// The default facts of a service, before replies and configuration are taken into account.
     pub fn from_service(service: &'static Service) -> Self {
         Self {
             service,
@@ -182,7 +183,7 @@ impl ServiceFacts {
         if self.uses_tls { "redis-cli --tls" } else { "redis-cli" }
     }
 
-    /// The servers as the subject of a sentence.
+    /// Names the servers for the subject of a sentence: the title of the service, or "this server" if they are self-hosted.
     pub fn server_name(&self) -> &'static str {
         if self.service.name == SELF_HOSTED.name { "this server" } else { self.service.title }
     }

@@ -36,7 +36,8 @@ pub struct SlotSet(Arc<Bits>);
 struct Bits {
     /// Number of slots in the set. Stored, because it is read far more often than it changes.
     count: u32,
-    /// One bit for each word that is not 0. In a large cluster, the slots of a node are in one or two words.
+    /// One bit for each entry of `words` that is not 0, so that set operations can skip the empty entries. In a large cluster, the
+    /// slots of a node are in one or two entries.
     used: WordMask,
     words: [u64; WORDS],
 }
@@ -90,7 +91,7 @@ impl SlotSet {
         slots.into_iter().map(|slot| (slot, slot)).collect()
     }
 
-    /// The slots that have keys, from the number of keys by slot.
+    /// Creates the set of the slots that have keys, from pairs of a slot and its number of keys.
     pub fn with_keys(counts: &[(u16, u64)]) -> Self {
         Self::from_slots(counts.iter().filter(|(_, keys)| *keys > 0).map(|(slot, _)| *slot))
     }

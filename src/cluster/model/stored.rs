@@ -1,4 +1,4 @@
-//! How values look in a state file, where serde's own form would be too large or is no JSON.
+//! Custom serialisation for the state file, for values whose default serde form would be too large or would not be valid JSON.
 
 use serde::de::Error;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -50,7 +50,8 @@ impl<'de> Deserialize<'de> for MonotonicTime {
     }
 }
 
-/// Adds microseconds to all times in a stored value. Each process has a monotonic clock of its own.
+/// Adds `micros` to all monotonic times in a stored value. That is needed when a state file is read, because each process has its own
+/// monotonic clock.
 pub fn shift_times(value: &mut Json, micros: i64) {
     if let Some(time) = value.get("micros").and_then(Json::as_u64) {
         value["micros"] = time.saturating_add_signed(micros).into();

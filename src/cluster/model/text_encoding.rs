@@ -1,9 +1,9 @@
 //! Text files as editors and shells save them: UTF-8, UTF-16 or UTF-32, with or without a byte order mark.
 
-/// What is wrong with text in a legacy code page. Which one it is cannot be known.
+/// The error message for text in a legacy code page. Such text is not converted, because its code page cannot be detected.
 pub const NO_UTF8: &str = "not UTF-8, probably a Windows code page: save the file as UTF-8";
 
-/// Converts the content of a file to UTF-8 without a byte order mark. What is in no Unicode encoding stays as it is.
+/// Converts the content of a file to UTF-8 without a byte order mark. Content that is in no Unicode encoding is returned unchanged.
 pub fn convert_to_utf8(bytes: Vec<u8>) -> Vec<u8> {
     let decoded = match bytes[..] {
         [0xff, 0xfe, 0, 0, ..] => decode_utf32(&bytes, u32::from_le_bytes),
@@ -20,7 +20,7 @@ pub fn convert_to_utf8(bytes: Vec<u8>) -> Vec<u8> {
 }
 
 fn decode_utf16(bytes: &[u8], to_unit: fn([u8; 2]) -> u16) -> Option<String> {
-    // Tools of Unix end a file with a newline of one byte.
+    // Unix tools may have appended a newline of one byte, which is ignored.
     let (units, [] | [b'\n']) = bytes.as_chunks() else { return None };
     char::decode_utf16(units.iter().copied().map(to_unit)).map(Result::ok).collect()
 }
@@ -30,13 +30,14 @@ fn decode_utf32(bytes: &[u8], to_unit: fn([u8; 4]) -> u32) -> Option<String> {
     units.iter().copied().map(to_unit).map(char::from_u32).collect()
 }
 
-/// Whether a character cannot be told from a space, or from nothing, and is neither. Web pages and chats insert them.
+/// Whether a character is invisible, or looks like a space without being the ASCII space. Text copied from web pages and chats can
+/// contain such characters.
 pub fn is_invisible(c: char) -> bool {
     (c.is_whitespace() && !c.is_ascii())
         || matches!(c, '\u{ad}' | '\u{200b}'..='\u{200f}' | '\u{2060}' | '\u{feff}')
 }
 
-/// Removes what is copied together with a value that cannot contain it: spaces, invisible characters and quotes.
+/// Trims the spaces, invisible characters and quotes that copying and pasting can add around a value.
 pub fn trim_pasted(text: &str) -> &str {
     text.trim_matches(|c: char| c.is_whitespace() || is_invisible(c) || matches!(c, '"' | '\''))
 }

@@ -36,7 +36,7 @@ pub struct Now {
 }
 
 impl MonotonicTime {
-    /// Creates a time from seconds; negative and non-finite values become zero.
+    /// Creates a time from seconds; negative values and NaN become zero.
     pub fn from_seconds(seconds: f64) -> Self {
         Self((seconds * 1e6).max(0.0) as u64)
     }
@@ -65,7 +65,7 @@ impl MonotonicTime {
 }
 
 impl WallTime {
-    /// Creates a time from seconds since the Unix epoch; negative and non-finite values become the epoch.
+    /// Creates a time from seconds since the Unix epoch; negative values and NaN become the epoch.
     pub fn from_seconds(seconds: f64) -> Self {
         Self((seconds * 1e6).max(0.0) as u64)
     }
@@ -135,7 +135,7 @@ impl Now {
     }
 }
 
-/// For recorded polls, whose wall clock is never set.
+/// Creates a time whose wall clock equals the monotonic clock, as in recorded polls.
 impl From<MonotonicTime> for Now {
     fn from(monotonic: MonotonicTime) -> Self {
         Self { monotonic, wall_clock: WallClock::default() }
@@ -156,8 +156,8 @@ fn date_from_days(days: u64) -> (u64, u64, u64) {
     let cycle = days / CYCLE;
     let day = days % CYCLE;
 
-    // One day less for each leap day before it makes all years 365 days long. Every 4th year has a leap day, but not
-    // every 100th, but every 400th.
+    // Subtracting the leap days before `day` makes all years 365 days long. Every 4th year has a leap day, except every 100th year that
+    // is not a 400th.
     let year = (day - day / 1460 + day / 36_524 - day / (CYCLE - 1)) / 365;
     let day = day - (365 * year + year / 4 - year / 100);
 

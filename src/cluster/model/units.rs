@@ -35,7 +35,7 @@ const BYTE_UNITS: [(&str, u64); 10] = [
     ("TiB", 1 << 40),
 ];
 
-/// What is wrong with a text that is no duration, for [`parsed`].
+/// The error message that [`parsed`] uses for an invalid duration.
 pub const NO_DURATION: &str = "not a duration: wanted numbers with units, such as 500ms, 5s or 1m30s";
 
 /// Parses a duration as Prometheus writes it: `5s`, `1m30s`, `500ms`; each unit at most once, the longest first.
@@ -74,7 +74,7 @@ fn parse_seconds(text: &str) -> Option<f64> {
     parse_number(text).or_else(|| Some(parse_duration(text)?.as_secs_f64()))
 }
 
-/// Parses a number from 0, or the one at the end of a pod's name: `exporter-3` is the fourth pod of its set.
+/// Parses a whole number, or the ordinal at the end of a pod's name: both `3` and `exporter-3` give 3.
 fn parse_ordinal(text: &str) -> Option<u32> {
     let number =
         text.rsplit_once('-').map_or(Some(text), |(name, number)| (!name.is_empty()).then_some(number))?;
@@ -109,8 +109,8 @@ pub fn parsed<'de, D: Deserializer<'de>, P, T: TryFrom<P>>(
     parsed.ok_or_else(|| D::Error::custom(format!("{} is {wanted}", quote_value(&text))))
 }
 
-/// Quotes a value for an error message if it is a short word. Anything else is not repeated: where a colon or a line break
-/// is wrong, a value goes on with the next key, which may be a password.
+/// Quotes a value for an error message if it is a short word, and otherwise returns "the value". Longer text is hidden because a wrong
+/// colon or line break can make a value include the next key, which may be a password.
 pub fn quote_value(text: &str) -> String {
     let is_word = text.len() <= 40 && text.chars().all(|c| c.is_alphanumeric() || "._+-%".contains(c));
     if is_word { format!("{text:?}") } else { "the value".to_owned() }
@@ -174,8 +174,8 @@ pub fn switch<'de, D: Deserializer<'de>, T: From<bool>>(from: D) -> Result<T, D:
     parsed(from, |text| text.to_lowercase().parse::<bool>().ok(), "neither true nor false")
 }
 
-/// A text in a list or a map. A number is refused, because it may have lost digits already (`0123` arrives as 123), and
-/// not repeated in the error, because it may be a password.
+/// A text in a list or a map of the configuration. An unquoted number is refused, because it may have lost digits already (`0123`
+/// arrives as 123). The error does not repeat the number, because it may be a password.
 #[derive(Clone, PartialEq)]
 pub struct Text(pub String);
 
@@ -199,7 +199,7 @@ pub fn text<'de, D: Deserializer<'de>, T: From<String>>(from: D) -> Result<Optio
 /// A list of error codes. A code is the first word of an error reply, and the servers write theirs in capitals.
 pub(crate) fn error_codes<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<String>, D::Error> {
     let mut codes = Vec::new();
-    // After an error the configuration is read again without the wrong item, which arrives here as `None`.
+    // After an error, the configuration is read again without the wrong item. That item arrives here as `None`, and is skipped.
     for Text(code) in Vec::<Option<Text>>::deserialize(from)?.into_iter().flatten() {
         if code.is_empty() || code.contains(char::is_whitespace) {
             return Err(D::Error::custom("wanted the first word of an error reply, such as WRONGTYPE"));

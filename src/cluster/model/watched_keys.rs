@@ -9,19 +9,19 @@ use std::sync::Arc;
 use super::time::MonotonicTime;
 use key_commands::KeyCommand;
 
-/// Watched keys of one cluster, at most.
+/// Maximum number of watched keys in one cluster.
 pub const MAX_KEYS: usize = 1000;
 
 /// Longest name of a key or of a consumer group, in bytes. A longer label value would be cut off.
 pub const MAX_NAME_BYTES: usize = 255;
 
-/// Consumer groups of one stream that get metrics, at most.
+/// Maximum number of consumer groups of one stream that get metrics.
 pub const MAX_GROUPS: usize = 100;
 
 /// Number of consumer groups above which they are read only once an hour, because the server lists all of them in each reply.
 pub const MAX_LISTED_GROUPS: usize = 1000;
 
-/// Consumer groups of all streams of a cluster that are read in each poll, at most. It limits the memory and the size of a scrape.
+/// Maximum number of consumer groups that a poll reads, over all streams of a cluster. It limits the memory and the size of a scrape.
 pub const MAX_CLUSTER_GROUPS: usize = 10_000;
 
 /// Seconds after which an overdue job counts as long overdue. A working application moves its due jobs sooner.
@@ -48,7 +48,7 @@ pub struct WatchedKey {
     pub gone_groups: Vec<GoneGroup>,
 }
 
-/// The members of a schedule whose time has passed.
+/// Counts of the overdue jobs in a schedule, which is a sorted set whose scores are the times at which its jobs are due.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct OverdueJobs {
     pub all: u64,
@@ -75,7 +75,8 @@ pub struct EntryId {
 }
 
 impl EntryId {
-    /// September 2001. An earlier id is a number that the application has chosen.
+    /// The smallest id that is taken for a time: September 2001, in Unix milliseconds. A smaller id is a number that the application
+    /// has chosen.
     const EARLIEST_TIME: u64 = 1_000_000_000_000;
 
     /// Parses a text such as `1800000000000-3`.
@@ -170,12 +171,12 @@ pub struct ConsumerGroup {
     pub last_delivered: Option<EntryId>,
     /// The server's count of the entries that the group has read.
     pub entries_read: Option<u64>,
-    /// Entries that were removed before the group read them, at least; `None` if the replies do not show that.
+    /// A lower bound for the number of entries that were removed before the group read them; `None` if the replies do not show that.
     pub removed_unread: Option<u64>,
     /// The last poll in which `removed_unread` has grown.
     pub removed_at: Option<MonotonicTime>,
-    /// Whether the group has had all entries of the stream left to read for at least two polls in a row. It is `false` if the
-    /// replies show how many entries were removed unread.
+    /// Whether the group's lag has been at least the length of the stream for two or more polls in a row, so that trimming may remove
+    /// entries unread. Always `false` if the replies show how many entries were removed unread.
     pub is_at_oldest_entry: bool,
 }
 

@@ -8,7 +8,7 @@ pub(crate) const WORD: usize = 8;
 pub(crate) fn find_in_word(word: [u8; WORD], byte: u8) -> impl Iterator<Item = usize> {
     const SEVEN_BITS: u64 = u64::from_le_bytes([0x7f; WORD]);
     let other = u64::from_le_bytes(word) ^ u64::from_le_bytes([byte; WORD]);
-    // The high bit of each byte that is equal.
+    // Sets the high bit of each byte of `word` that equals `byte`.
     let mut found = !(((other & SEVEN_BITS) + SEVEN_BITS) | other | SEVEN_BITS);
     std::iter::from_fn(move || {
         let position = (found != 0).then(|| found.trailing_zeros() as usize / 8)?;

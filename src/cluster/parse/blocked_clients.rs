@@ -1,7 +1,7 @@
 //! Counts the blocked clients in CLIENT LIST. Only `flags` and `cmd` are read.
 
-/// Commands that a pause of writes holds up, and that never block otherwise. Any other command proves nothing: those of modules
-/// and of later versions may block by design, and so do FLUSHALL and SHUTDOWN.
+/// Commands that block only while writes are paused, so a client that is blocked in one of them proves a pause. Other commands prove
+/// nothing: FLUSHALL, SHUTDOWN, and commands of modules or later versions may block by design.
 const NEVER_BLOCKING: &str = "append bitfield bitop copy decr decrby del delex eval evalsha exec expire expireat fcall \
     geoadd georadius georadiusbymember geosearchstore getdel getex getset hdel hexpire hexpireat hgetdel hgetex hincrby \
     hincrbyfloat hmset hpersist hpexpire hpexpireat hset hsetex hsetnx incr incrby incrbyfloat linsert lmove lmpop lpop \
@@ -10,7 +10,7 @@ const NEVER_BLOCKING: &str = "append bitfield bitop copy decr decrby del delex e
     spublish srem sunionstore unlink xack xackdel xadd xautoclaim xclaim xdel xdelex xgroup xsetid xtrim zadd zdiffstore \
     zincrby zinterstore zmpop zpopmax zpopmin zrangestore zrem zremrangebylex zremrangebyrank zremrangebyscore zunionstore";
 
-/// Counts the blocked clients by whether only a pause explains them.
+/// Counts the blocked clients in a reply to CLIENT LIST. Those that only a pause of writes can explain are counted separately.
 pub fn parse_blocked_clients(reply: &[u8]) -> BlockedClients {
     let mut clients = BlockedClients::default();
     for line in String::from_utf8_lossy(reply).lines() {
@@ -21,7 +21,7 @@ pub fn parse_blocked_clients(reply: &[u8]) -> BlockedClients {
         }
 
         let command = field("cmd=").split('|').next();
-        // No command blocks inside MULTI.
+        // The flag `x` means MULTI. No command blocks by design there, so only a pause explains such a client.
         if flags.contains('x') || NEVER_BLOCKING.split(' ').any(|name| Some(name) == command) {
             clients.paused += 1;
         } else {

@@ -33,7 +33,7 @@ impl ParseCache {
         self.command_names.retain(CommandName::is_shared);
     }
 
-    /// Returns the name of a command, which all nodes share.
+    /// Returns the interned name of a command, so that all nodes share one copy of it.
     pub(super) fn find_command_name(&mut self, text: &str) -> CommandName {
         if let Some(known) = self.command_names.get(text) {
             return known.clone();

@@ -7,13 +7,13 @@ use std::fmt;
 use crate::model::command_kinds::is_write;
 use crate::model::control_characters::replace_control_characters;
 
-/// Seconds within which a client must have sent a command. Healthy clients keep idle connections to all nodes.
+/// Connections that have been idle for more seconds than this are ignored, because healthy clients keep idle connections to all nodes.
 const MAX_IDLE: u64 = 10;
 
-/// Number of names that are kept.
+/// Maximum number of client names in `RedirectedClients`.
 const MAX_NAMES: usize = 8;
 
-/// Characters that are kept of a name.
+/// Client names, library names and hosts are cut off after this many characters.
 const LONGEST_NAME: usize = 48;
 
 /// Flags of connections that belong on a replica: its primary, replicas, MONITOR, subscribers.
@@ -22,7 +22,7 @@ const EXPECTED_FLAGS: [char; 4] = ['M', 'S', 'O', 'P'];
 /// Flag of a connection that has sent READONLY: only its writes are redirected.
 const READONLY_FLAG: char = 'r';
 
-/// Commands without keys, which libraries and monitors send to all nodes. `NULL`: none was sent yet.
+/// Commands without keys, which libraries and monitors send to all nodes. `NULL` marks a connection that has sent no command yet.
 const NEVER_REDIRECTED: &str = "NULL acl auth client cluster command config dbsize echo function hello info keys \
     lastsave latency memory ping publish pubsub readwrite role scan script select slowlog time";
 
@@ -38,7 +38,8 @@ pub fn parse_redirected_clients(reply: &[u8]) -> RedirectedClients {
     RedirectedClients { count, names: names.iter().take(MAX_NAMES).cloned().collect() }
 }
 
-/// The name of a client, else its library and host; `None` if it is not redirected.
+/// Names the client in one line of CLIENT LIST: by its `name`, else by its library and host. `None` if the replica does not redirect
+/// it.
 fn name_redirected_client(line: &str) -> Option<String> {
     let field = |key: &str| line.split(' ').find_map(|pair| pair.strip_prefix(key));
     let command = field("cmd=")?.split('|').next()?;
@@ -63,8 +64,8 @@ fn shorten(text: &str) -> String {
     replace_control_characters(text).chars().take(LONGEST_NAME).collect()
 }
 
-/// Connections that send commands to a replica without READONLY. Names are text of users: they belong into evidence and notes,
-/// and never into the summary or the steps of a finding, which become a label.
+/// The connections whose commands a replica redirects to its primary. Users choose the names of clients, so the names may appear in
+/// evidence and notes. They must not appear in the summary or the steps of a finding, which become label values.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RedirectedClients {
     /// Number of connections.
@@ -74,7 +75,7 @@ pub struct RedirectedClients {
 }
 
 impl RedirectedClients {
-    /// Name of the evidence that lists them.
+    /// Name of the evidence that lists the redirected clients.
     pub const EVIDENCE: &str = "redirected_clients";
 }
 

@@ -5,14 +5,15 @@ use crate::model::errors::ParseError;
 use crate::model::node_snapshot::BusLinks;
 use crate::model::reply::Reply;
 
-/// Adds up the links. The id of the peer comes before the size of its buffer. Keys that a version does not have count as zero.
+/// Adds up the links and their send buffers. It relies on the key `node` coming before `send-buffer-used`. Keys that a version does not
+/// have count as zero.
 pub(super) fn parse_bus_links(reply: &Reply) -> Result<BusLinks, ParseError> {
     let links = reply.array().ok_or_else(|| ParseError::new("an array", "CLUSTER LINKS"))?;
     let mut sums = BusLinks::default();
     for link in links {
         let mut peer = None;
         for [key, value] in link.array().unwrap_or_default().as_chunks().0 {
-            // As bytes: testing thousands of keys for UTF-8 would take most of the time.
+            // The keys are compared as bytes, because validating thousands of them as UTF-8 would take most of the time.
             match key.bytes().unwrap_or_default() {
                 b"node" => peer = value.bytes(),
                 b"direction" if value.bytes() == Some(b"to") => sums.outbound += 1,

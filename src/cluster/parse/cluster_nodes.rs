@@ -109,7 +109,8 @@ impl<'a> NodeLine<'a> {
         WallTime(parse_digits(self.pong).unwrap_or(0).saturating_mul(1000))
     }
 
-    /// The link of this line, if its times do not fit the time of the reply.
+    /// Returns the bus link of this line if it is doubtful: a ping is overdue although the peer is connected and not flagged, or the
+    /// last pong is in the future. `written` is the server's time of the reply.
     fn find_doubtful_link(&self, written: ReplyTime) -> Option<DoubtfulLink> {
         let ping = WallTime(parse_digits(self.ping)?.saturating_mul(1000));
         let last_pong = self.last_pong();
@@ -263,7 +264,7 @@ fn split_lines(text: &[u8]) -> impl Iterator<Item = (usize, &[u8])> {
         let line = &text[std::mem::replace(&mut start, end + 1)..end];
         line.strip_suffix(b"\r").unwrap_or(line)
     });
-    // Replicas of Dragonfly know no id of their primary: its row begins with a space, and their own names no primary.
+    // A Dragonfly replica does not know the id of its primary, so the primary's line begins with a space. That line is skipped.
     lines.enumerate().filter(|(_, line)| !line.is_empty() && !line.starts_with(b" "))
 }
 

@@ -13,8 +13,8 @@ use crate::model::node_snapshot::Settings;
 use crate::model::node_snapshot::setting_index::SettingIndex;
 use crate::model::reply::Reply;
 
-/// Parses the settings, ascending by name. Nodes with equal settings share those in `known`, which are found by a hash of the reply.
-/// `parse_lines` splits the text of their index.
+/// Parses the settings, and sorts them by name. Nodes with equal settings share one entry of `known`, which is found by a hash of the
+/// reply. `parse_lines` parses the `name:value` lines from which the `SettingIndex` is built.
 pub(super) fn parse_settings(
     reply: &Reply,
     known: &mut KnownSettings,

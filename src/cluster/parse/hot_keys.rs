@@ -6,10 +6,10 @@ use crate::model::errors::ParseError;
 use crate::model::node_snapshot::{HotKey, KeyLoad};
 use crate::model::reply::Reply;
 
-/// Number of keys that are kept.
+/// Maximum number of hot keys that are kept for one node.
 const MAX_KEYS: usize = 10;
 
-/// Characters that are kept of a key's name.
+/// The name of a key is cut off after this many characters.
 const MAX_NAME_LENGTH: usize = 100;
 
 /// Parses the hot keys, hottest first.
@@ -27,8 +27,8 @@ pub(super) fn parse_hot_keys(reply: &Reply) -> Result<Vec<HotKey>, ParseError> {
     Ok(keys.into_iter().take(MAX_KEYS).collect())
 }
 
-/// Parses the reply of Redis, which has a flat list of names and CPU times. Those times are sampled from every n-th command, while
-/// the total is that of all commands.
+/// Parses the reply of Redis, which has a flat list of key names and CPU times. These times are sampled from every n-th command, while
+/// the total covers all commands. So the total is divided by `sample-ratio`.
 fn parse_redis(map: &Reply) -> Vec<HotKey> {
     let number = |name| map.get(name).and_then(Reply::int).unwrap_or(0).max(1) as f64;
     let all = number("all-commands-all-slots-us") / number("sample-ratio");

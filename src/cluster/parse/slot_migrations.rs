@@ -9,7 +9,7 @@ use crate::model::reply::Reply;
 use crate::model::slots::SlotSet;
 use crate::model::time::WallTime;
 
-/// Keys that one server uses, and its time unit in microseconds.
+/// The field names in the migration log of Redis or of Valkey, and the unit of its times in microseconds.
 pub(super) struct LogKeys {
     name: &'static str,
     slots: &'static str,

@@ -7,7 +7,7 @@ use crate::model::info::Info;
 use crate::model::reply::Reply;
 use crate::model::time::WallTime;
 
-/// Characters that are kept of a client's name or address.
+/// The name and the address of a client are cut off after this many characters.
 const MAX_NAME_LENGTH: usize = 64;
 
 /// Parses the entries, and leaves out those that are incomplete. `command_stats` is the node's INFO commandstats. `None` if the
@@ -28,8 +28,8 @@ fn parse_entry(entry: &[Reply], command_stats: Option<&Info>) -> Option<SlowComm
     })
 }
 
-/// The name of the command, as INFO commandstats has it. The words themselves are never used: the second one may be a key, and the
-/// first one the secret new name of a renamed command.
+/// Looks up the command of a slow log entry in INFO commandstats, and returns its name there. The `words` of the entry are never
+/// returned: the second word may be a key, and the first may be the secret new name of a renamed command.
 fn find_command(words: &[Reply], command_stats: &Info) -> Option<Box<str>> {
     let command = words.first()?.text()?;
     let subcommand = words.get(1).and_then(Reply::text).unwrap_or_default();

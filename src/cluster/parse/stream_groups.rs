@@ -9,7 +9,8 @@ use crate::model::watched_keys::{
 /// Seconds by which an id may lie in the future, because the clock of a former primary was ahead.
 const MAX_CLOCK_LEAD: f64 = 60.0;
 
-/// Parses the reply to `XINFO GROUPS`. A group with pending entries has no age yet.
+/// Parses the reply to `XINFO GROUPS`. For a group with pending entries, `oldest_pending_age` stays `None`, because it needs
+/// `XPENDING`.
 pub fn parse_stream_groups(reply: &Reply) -> StreamGroups {
     let Some(all) = reply.array() else { return StreamGroups::Unknown };
     if all.len() > MAX_LISTED_GROUPS {

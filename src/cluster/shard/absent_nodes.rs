@@ -40,7 +40,8 @@ pub fn would_take_unassigned_slots(view: &ClusterView, node: &Member) -> bool {
     if unassigned.is_empty() || !node.is_primary() || !is_absent(view, node) {
         return false;
     }
-    // Only a node that replies shows which slots it claims.
+    // A node that is down and has no slots in the node tables may still list the unassigned slots in its `nodes.conf`. Any other node
+    // is ruled out if it claims none of them.
     if (node.is_up() || node.owns_slots()) && node.slots.is_disjoint(unassigned) {
         return false;
     }
@@ -54,8 +55,8 @@ fn has_replaced(view: &ClusterView, primary: &Member, former: &Member) -> bool {
         return true;
     }
 
-    // The shard of a former primary that the exporter has never seen is not known. That node may itself be the last owner of the
-    // unassigned slots.
+    // The shard of a former primary is not known if the exporter has never seen it reply. It may itself be the last owner of the
+    // unassigned slots. So it counts as replaced only if it has no replica left, and something points to `primary` as their owner.
     let has_replica = view.followers(former.id).any(|replica| !is_absent(view, replica));
     !has_replica && primary.was_promoted() && may_have_lost_slots(view, primary)
 }
@@ -71,7 +72,8 @@ fn may_have_lost_slots(view: &ClusterView, primary: &Member) -> bool {
         || find_owner_that_lacks(view, unassigned).is_some_and(|owner| owner.id == primary.id)
 }
 
-/// Whether a node may have keys that no count shows. The servers with `CLUSTER MIGRATION` count no keys in slots that they do not own.
+/// Whether a node may have keys that `CLUSTER COUNTKEYSINSLOT` does not show. Servers with `CLUSTER MIGRATION` (Redis 8.4 and later)
+/// report no keys for slots that they do not own.
 pub fn may_hide_keys(node: &Member) -> bool {
     let hides_keys = node.cluster_info().is_some_and(|info| info.active_migrations.is_some());
     hides_keys && node.keys() != Some(0)

@@ -10,7 +10,8 @@ use crate::model::node_snapshot::NodeSnapshot;
 /// evictions are an accident of its past, such as a large reply that once filled its memory.
 const KEYS_PER_EVICTION: u64 = 10;
 
-/// The keys that a node treats as a cache: those of its policy if it uses that policy, and otherwise none.
+/// Which keys a node treats as a cache: those that its `maxmemory-policy` can evict, if the node is nearly full or has evicted many
+/// keys. Otherwise none.
 pub fn find_cached_keys(view: &ClusterView, snapshot: &NodeSnapshot) -> Eviction {
     match snapshot.eviction() {
         Some(policy) if policy != Eviction::NoKeys && needs_eviction(view, snapshot) => policy,

@@ -10,10 +10,10 @@ use crate::model::formats::{format_bytes, format_keys};
 use crate::model::info::{Info, sum_databases};
 use crate::model::plural::format_count;
 
-/// The memory of a full cache, and of its replicas, differs from the limit by up to the limit divided by this number: 5 %.
+/// The margin around `maxmemory`, as a divisor: 20 means 5 %. The used memory of a full cache and of its replicas varies by that much.
 const FULL_MARGIN: u64 = 20;
 
-/// The memory of a server, as it compares that with its limit.
+/// The memory use of a server, with its `maxmemory` and eviction policy.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct MemoryUse {
     /// The bytes that count towards the limit.
@@ -48,7 +48,8 @@ impl MemoryUse {
         self.eviction.measure_share(self.keys) > 0.0
     }
 
-    /// Whether eviction frees too little at the limit, as `memory_exhaustion` judges that.
+    /// Whether the server would refuse writes at its limit, because eviction can free too little. As in `memory_exhaustion`, that is so
+    /// if the share of keys that cannot be evicted exceeds `memory_used_ratio`.
     pub fn refuses_when_full(self) -> bool {
         let allowed = self.allowed_ratio.unwrap_or_else(|| Limits::default().memory_used_ratio);
         !self.can_evict() || 1.0 - self.eviction.measure_share(self.keys) > allowed
@@ -59,13 +60,14 @@ impl MemoryUse {
         Some(self.limit?.saturating_sub(self.used))
     }
 
-    /// Whether the server is within a twentieth of its limit, or above it.
+    /// Whether the server uses at least 95 % of its `maxmemory`.
     pub fn is_full(self) -> bool {
         self.limit.is_some_and(|limit| self.used >= limit - limit / FULL_MARGIN)
     }
 
-    /// Whether the keys do not fit under the limit. `earlier` has the limit under which the keys were stored, if that is known; they
-    /// always fit under that limit or a higher one. Without `earlier`, the used memory must exceed the limit by more than 5 %.
+    /// Whether the keys do not fit under `maxmemory`. `earlier` has the limit under which the keys were stored, such as that of the
+    /// primary; they count as fitting unless the present limit is lower. Without `earlier`, the used memory must exceed the limit by
+    /// more than 5 %.
     pub fn is_overfull(self, earlier: Option<Self>) -> bool {
         let Some(limit) = self.limit else { return false };
         match earlier {
@@ -74,7 +76,8 @@ impl MemoryUse {
         }
     }
 
-    /// What a primary with this memory and this number of `keys` would do at its limit, as the words after "would".
+    /// Describes what a primary with this memory and this number of `keys` would do at its limit. The words follow "would", as in
+    /// "refuse writes" or "evict all 500 keys".
     pub fn describe_effect(self, info: &Info, keys: u64) -> String {
         let limit = match self.limit {
             Some(limit) if !self.refuses_when_full() => limit,
@@ -100,7 +103,7 @@ pub struct Weakness {
     pub text: String,
 }
 
-/// The weaknesses of a replica, the worst first. Its primary need not reply.
+/// Lists the ways in which a replica would serve worse than its primary after a promotion, the worst first. The primary need not reply.
 pub fn list_weaknesses(view: &ClusterView, replica: &Member) -> Vec<Weakness> {
     let primary = view.primary_of(replica).filter(|primary| primary.is_up() && primary.is_primary());
     let mut weaknesses = Vec::new();

@@ -52,7 +52,7 @@ impl Member {
     }
 }
 
-/// Whether a replica has only keys of another shard, whose primary still has all of these writes.
+/// Whether a replica's keys can be deleted without loss: they are all from another shard, whose primary still has all of these writes.
 pub fn is_spare_copy(view: &ClusterView, replica: &Member) -> bool {
     replica.has_foreign_keys()
         && !replica.is_primary()
@@ -77,7 +77,7 @@ pub fn find_winner<'a>(view: &'a ClusterView, primary: &Member) -> Option<&'a Me
     others.find(|other| other.config_epoch > primary.config_epoch && !other.slots.is_disjoint(&primary.slots))
 }
 
-/// Whether a node claims slots that another primary claims, too.
+/// Whether a node replies, and claims slots that another primary claims, too.
 pub fn is_claimant(view: &ClusterView, node: &Member) -> bool {
     node.is_up() && !node.slots.is_disjoint(&view.coverage.conflicting)
 }
@@ -111,7 +111,8 @@ pub enum KeyShortage {
     Deleted,
 }
 
-/// Whether a primary lacks most of the keys of a replica. Both must reply.
+/// Returns why a primary has fewer than half of the keys of a replica that does not receive its writes; `None` if that is not so, or if
+/// one of them does not reply.
 pub fn find_key_shortage(primary: &Member, replica: &Member) -> Option<KeyShortage> {
     let (left, copied) = primary.keys().zip(replica.count_shard_keys())?;
     if primary.is_replicated_by(replica) || !is_most_lost(copied, left) {

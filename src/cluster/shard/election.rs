@@ -55,8 +55,9 @@ pub fn list_complete_replicas<'a>(
     replicas_in_sync(view, primary).filter(|replica| find_missing_keys(view, replica).is_none())
 }
 
-/// Whether a replica does not report its link, and its primary reports too few replicas online for it to be one of them. The numbers
-/// decide, because a primary can know a replica by another address.
+/// Whether a replica that does not reply is also disconnected from its primary. The primary's `slaveN` lines are counted and not just
+/// matched, because it can know a replica by another address. For example, if one replica is online and another replica reports its
+/// link as up, this one is disconnected.
 pub fn is_missed_by_primary(view: &ClusterView, replica: &Member) -> bool {
     if replica.link().is_some() || replica.is_up() {
         return false;
@@ -191,8 +192,8 @@ pub fn describe_missing_votes(view: &ClusterView, replica: &Member) -> Option<St
 
 /// Why a replica of a primary that is down is denied the votes of a majority; `None` if its epoch is not the reason.
 ///
-/// A primary denies its vote to a replica that claims slots with a lower epoch than the one that it knows. Only the failed primary
-/// could send the new one to the replica. Voters of Valkey 9.1 send it with their denial, which ends this state.
+/// A primary denies its vote to a replica that claims slots with a lower epoch than the voter knows for them. Only the failed primary
+/// could tell the replica the new epoch. Since Valkey 9.1, voters send the epoch with their denial, so the replica catches up.
 pub fn describe_outdated_epoch(view: &ClusterView, replica: &Member) -> Option<String> {
     let primary = view.primary_of(replica).filter(|primary| !primary.is_up())?;
     let own = replica.row_of(primary.id)?.config_epoch;
@@ -222,8 +223,8 @@ pub fn link_down_reason(replica: &Member) -> Option<String> {
     Some(format!("its link is down{down}{doing}"))
 }
 
-/// Whether a node still lists a primary as a replica. It then refuses to follow that primary, and so cannot replace it. Only the
-/// primary itself can correct that entry.
+/// Whether `node` has missed the promotion of `primary`, and still lists it as a replica. The node then refuses to replicate that
+/// primary, and so cannot replace it. Only a message from the primary itself corrects that entry.
 pub fn has_missed_promotion(node: &Member, primary: &Member) -> bool {
     node.primary != Some(primary.id) && node.row_of(primary.id).is_some_and(|row| row.primary.is_some())
 }

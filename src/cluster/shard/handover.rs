@@ -18,9 +18,10 @@ pub enum HandoverObstacle {
     Harmful(String),
 }
 
-/// What prevents a handover to a replica. `cluster-replica-no-failover` does not: it allows a failover by command.
+/// Finds what prevents a handover (a manual failover) to a replica. `cluster-replica-no-failover` is no obstacle, because it allows
+/// `CLUSTER FAILOVER`.
 ///
-/// `migrations` are the open ones of the cluster. `lag` are the bytes by which the replica is behind.
+/// `migrations` are the open migrations of the cluster. `lag` is the number of bytes by which the replica is behind.
 pub fn find_handover_obstacle(
     view: &ClusterView,
     replica: &Member,

@@ -9,7 +9,8 @@ use crate::model::node_snapshot::Replication;
 pub struct Histories<'a>([(&'a str, Option<u64>); 2]);
 
 impl<'a> Histories<'a> {
-    /// Creates the two histories. For the former one, servers report the `next` offset, which is the first that they lack.
+    /// Creates the present and the former history. `next` is INFO `second_repl_offset`: the first offset of the former history that the
+    /// server lacks.
     fn new(present: (&'a str, Option<u64>), former_id: &'a str, next: Option<u64>) -> Self {
         Self([present, (former_id, next.and_then(|next| next.checked_sub(1)))])
     }
@@ -24,14 +25,17 @@ impl<'a> Histories<'a> {
         Self::new((id, info.unsigned("master_repl_offset")), former_id, info.unsigned("second_repl_offset"))
     }
 
-    /// The last offset that the server has of a history; `None` if its ids do not show that.
+    /// The last offset that the server has of the history with this replication id; `None` if that is neither its present nor its
+    /// former id.
     pub fn find_end(self, id: &str) -> Option<u64> {
         self.0.into_iter().find(|(own, _)| *own == id && !id.is_empty())?.1
     }
 
-    /// The bytes of a history up to an offset that the server lacks; `None` if its ids do not show that.
+    /// How many bytes the server lacks of the history `id` up to `offset`; `None` if `id` is neither its present nor its former
+    /// replication id.
     ///
-    /// Pings and expiries are such bytes, too. To ask for the writes of clients, pass the offset of the last one.
+    /// Pings and expiries add to the offset, too. To find out whether writes of clients are missing, pass the offset of the last such
+    /// write.
     pub fn measure_missing(self, id: &str, offset: u64) -> Option<u64> {
         Some(offset.saturating_sub(self.find_end(id)?))
     }

@@ -6,7 +6,7 @@ use crate::model::cluster_nodes::NodeRow;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::errors::QueryError;
 
-/// What is known about a node that would be replaced.
+/// What is known about whether a node still runs. It decides whether the node can be replaced safely.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Liveness {
     Replying,
@@ -16,7 +16,7 @@ pub enum Liveness {
     Busy,
     /// The node runs, but cannot be examined: it loads its data, or refuses the connection or the login.
     Unreadable,
-    /// The node does not reply here, but other nodes have not lost it.
+    /// The node does not reply to the exporter, but at least one peer still reports it as healthy.
     SeenByPeers,
     /// The node replies to nobody, and may still run.
     Silent,
@@ -53,8 +53,8 @@ pub fn is_dead_shard(view: &ClusterView, primary: &Member) -> bool {
     is_dead(primary) && view.followers(primary.id).all(is_dead) && find_winner(view, primary).is_none()
 }
 
-/// Whether a node is cut off from the majority and refuses clients. The flag FAIL is no proof, because it stays for a while after a
-/// primary has returned. So the node must itself miss a peer that runs.
+/// Whether a node is cut off from the majority and refuses clients. Being flagged FAIL is no proof, because the flag stays for a while
+/// after a primary has returned. So the node must itself flag a peer that replies to the exporter.
 fn has_lost_majority(view: &ClusterView, member: &Member) -> bool {
     let mut running = view.members.iter().filter(|peer| peer.is_up());
     view.find_presence(member) == Presence::CutOff
@@ -62,8 +62,8 @@ fn has_lost_majority(view: &ClusterView, member: &Member) -> bool {
         && running.any(|peer| member.row_of(peer.id).is_some_and(NodeRow::is_flagged))
 }
 
-/// Whether some peer has not lost the node. A bus link to a silent host looks connected, so a closed link counts only if the host
-/// refuses connections.
+/// Whether at least one peer still reports the node as healthy. A peer whose bus link to the node is closed is ignored only if the node
+/// `is_stopped`. For a silent host the state of the link shows nothing, because it can still look connected.
 fn is_seen_by_peers(view: &ClusterView, member: &Member, is_stopped: bool) -> bool {
     let mut rows = view.matching_peer_rows(member.id, |row| !row.is_flagged() && row.address.is_some());
     !member.is_failed

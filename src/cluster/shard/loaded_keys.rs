@@ -19,14 +19,15 @@ pub fn has_orphans_from_file(node: &Member) -> bool {
     has_keys && count_keys_at_start(node) != Some(0) && !has_imported_keys(node) && !has_dropped_slots
 }
 
-/// The keys in the file that a server has loaded, with the expired ones; `None` if its reply does not show that.
+/// Number of keys in the file that a server has loaded, including expired keys; `None` if INFO does not show that.
 pub fn count_keys_at_start(node: &Member) -> Option<u64> {
     if node.is_loading() {
         return None;
     }
     let snapshot = node.snapshot_with_info()?;
 
-    // The loaded keys leave out the commands of an AOF. Its base has no size only if there was no AOF to load.
+    // INFO does not count the keys that the commands in an AOF create, so the number is unknown if an AOF was loaded. `aof_base_size`
+    // is 0 only if there was none to load.
     if node.has_aof() && snapshot.unsigned("aof_base_size")? > 0 {
         return None;
     }

@@ -6,7 +6,7 @@ pub fn is_most_lost(keys_before: u64, keys_now: u64) -> bool {
     keys_now < keys_before.div_ceil(2)
 }
 
-/// The fewest missing keys that count as a loss. Clients can delete fewer between two polls.
+/// The minimum number of missing keys that counts as a loss. Fewer keys may simply have been deleted by clients between two polls.
 pub const MIN_LOST_KEYS: u64 = 100;
 
 /// Whether keys count as lost after a restart, a failover or a slot migration: more than half of them, and at least 100, are gone.

@@ -5,10 +5,10 @@ use super::loss_threshold::is_loss;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::formats::{format_keys, format_with_commas};
 
-/// The bytes of the replication stream that it takes to add or delete a key with a short name.
+/// The minimum number of bytes in the replication stream for adding or deleting one key.
 const MIN_BYTES_PER_KEY: u64 = 12;
 
-/// The keys of a replica that has fewer than half of those of its primary.
+/// The key counts of a replica and of its primary, if the replica has fewer than half as many keys.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct MissingKeys {
     pub on_replica: u64,

@@ -47,7 +47,8 @@ impl ClusterView {
         votes.has_quorum() && votes.count_among(lost) > votes.count_spare()
     }
 
-    /// The side of a partition with most votes, and then with most nodes; `None` without a partition.
+    /// The indices of the members on the main side of a network partition; `None` without a partition. The main side has the most
+    /// voting primaries, and in a tie the most nodes.
     #[doc(hidden)]
     pub fn find_main_group(&self) -> Option<&[usize]> {
         let index = self.cache.main_group.get_or_init(|| {

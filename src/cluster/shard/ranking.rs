@@ -51,7 +51,8 @@ pub fn rank_replicas<'a>(view: &ClusterView, nodes: impl IntoIterator<Item = &'a
     ranked
 }
 
-/// For how long a replica has received nothing. One that has had no link since its start may have keys of any age.
+/// Seconds for which the link of a replica has been down; 0 if it is up. Without a link since its start, the result is `u64::MAX`,
+/// because its keys may be of any age.
 fn measure_missed_seconds(node: &Member) -> u64 {
     match node.link() {
         Some(link) if link.up => 0,
@@ -59,7 +60,8 @@ fn measure_missed_seconds(node: &Member) -> u64 {
     }
 }
 
-/// Sorts replicas that may get a handover, the best first. None of them loses a write, but the least lag makes the shortest pause.
+/// Sorts the candidates for a handover by lag, the smallest first. A handover loses no writes, but the smallest lag gives the shortest
+/// pause for clients.
 pub fn rank_for_handover<'a>(
     replicas: impl IntoIterator<Item = &'a Member>,
     measure_lag: impl Fn(&Member) -> u64,

@@ -6,11 +6,12 @@ use crate::model::eviction::Eviction;
 use crate::model::formats::format_bytes;
 use crate::model::plural::format_count;
 
-/// Milliseconds below which a node timeout is a mistake of the unit: any pause of a server would then cause a failover.
+/// The lowest plausible `cluster-node-timeout`, in milliseconds. A lower value was probably meant as seconds, and would make any pause
+/// of a server cause a failover.
 const MIN_NODE_TIMEOUT: u64 = 500;
 
-/// The harm that a value would do to a node, as the words after "would". A replica suffers most of it only as a primary. `name` is in
-/// lower case.
+/// Describes the harm that setting `name` to `value` would do to a node, in words that follow "would"; `None` if no harm is known. For
+/// a replica, most harm would only show after its promotion. `name` must be in lower case.
 pub fn find_harm(view: &ClusterView, node: &Member, name: &str, value: &str) -> Option<String> {
     let value = &*value.to_ascii_lowercase();
     if node.setting(name) == Some(value) {
@@ -53,7 +54,8 @@ fn find_lack_of_memory(view: &ClusterView, node: &Member, name: &str, value: &st
     };
 
     let is_harmful = if then.can_evict() && !now.can_evict() {
-        // Eviction is the usual cure for a node that refuses writes at its limit.
+        // Turning on eviction is the usual cure for a node that refuses writes at its limit. So it counts as harmful only if the node
+        // is more than 5 % above the limit.
         now.is_overfull(None)
     } else if (then.refuses_when_full() && !now.refuses_when_full()) || (now.can_evict() && !then.can_evict())
     {

@@ -37,13 +37,15 @@ impl Votes {
         Self { voters: voters.clone(), needed: view.quorum() }
     }
 
-    /// The most votes that meet on one side of a partition, by the node tables of that side.
+    /// The votes on the side of a network partition that has the most votes. The node tables of each side decide which voting primaries
+    /// it reaches.
     pub fn from_best_side(view: &ClusterView) -> Self {
         let sides = view.partitions.iter().map(|group| Self::from_side(view, group));
         sides.max_by_key(Self::count).unwrap_or_else(|| Self::from_nodes(view, []))
     }
 
-    /// The voters of a group: those that replied, and those that one of them reports as healthy.
+    /// The votes on one side of a partition. A voting primary counts if it is in `group`, or if it has reported no node table and the
+    /// group reports it as healthy. If the group has voting primaries, only their reports count.
     fn from_side(view: &ClusterView, group: &[usize]) -> Self {
         let mut observers = view.members_at(group);
         if view.count_votes(group) > 0 {
@@ -101,7 +103,7 @@ impl Votes {
         self.needed
     }
 
-    /// How many of the votes an election can do without.
+    /// The number of votes beyond the quorum, which could be lost without preventing an election.
     pub fn count_spare(&self) -> usize {
         self.count().saturating_sub(self.needed)
     }

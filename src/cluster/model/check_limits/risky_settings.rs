@@ -27,6 +27,6 @@ impl<'de> Deserialize<'de> for Name {
 
 /// Reads the list `limits.ignored_risky_settings`. The case of the names is ignored, as the servers do.
 pub(super) fn read_names<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<String>, D::Error> {
-    // After an error the configuration is read again without the wrong item, which arrives here as `None`.
+    // After an error, the configuration is read again without the wrong item. That item arrives here as `None`, and is skipped.
     Ok(Vec::<Option<Name>>::deserialize(from)?.into_iter().flatten().map(|Name(name)| name).collect())
 }

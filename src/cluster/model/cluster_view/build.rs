@@ -45,10 +45,10 @@ pub fn build_view(
     fill_view(empty, translator, service, snapshots, seeds, previous)
 }
 
-/// Builds the view of replies that were pasted. Addresses are shown as they stand in the text.
+/// Builds the cluster view from pasted replies. Addresses are not translated.
 pub fn build_pasted_view(service: &ServiceSettings, snapshots: Vec<Arc<NodeSnapshot>>) -> ClusterView {
     let empty = ClusterView { is_pasted: true, ..ClusterView::empty(MonotonicTime::default()) };
-    // A `nodes.conf` can lack the times of pongs, by which a cluster bus is recognised.
+    // Gossip is usually detected by pong times, which a pasted `nodes.conf` can lack. So it is assumed unless it is configured.
     let mut service = service.clone();
     service.facts.has_gossip.get_or_insert(true);
     fill_view(empty, &AddressTranslator::default(), &service, snapshots, None, None)
@@ -93,7 +93,7 @@ fn fill_view(
     if let Some(previous) = previous {
         keep_former_addresses(&mut view, previous, &all_snapshots);
     }
-    // People replace the addresses in a paste, often all by the same text.
+    // People anonymise pasted text, often with the same address for all nodes. So equal addresses do not show a replacement there.
     if !view.is_pasted {
         find_replacements(&mut view.members, &all_snapshots);
     }
@@ -130,7 +130,7 @@ fn fill_view(
 }
 
 impl ClusterView {
-    /// A view that only lists members, as a state file does. The next poll begins at their addresses.
+    /// Creates a view that has only the members, for example those in a state file. The next poll queries their addresses.
     #[doc(hidden)]
     pub fn from_members(members: Vec<Member>, polled_at: MonotonicTime) -> Self {
         let mut view = Self { members, ..Self::empty(polled_at) };
@@ -266,8 +266,8 @@ fn new_member(
     }
 }
 
-/// The address that a node announces. If others cannot use it, it is the address at which the exporter reached the node,
-/// `target`: a node that is alone does not know its own address yet, and some announce a loopback address by mistake.
+/// Returns the address that a node announces. If its host is unusable, the host of `target` replaces it, which is where the exporter
+/// reached the node. A node that is alone announces an empty host, and some nodes announce a loopback address by mistake.
 fn announced_address(
     translator: &AddressTranslator,
     row: &NodeRow,
@@ -313,8 +313,8 @@ fn assign_snapshots(members: &mut [Member], snapshots: &[Arc<NodeSnapshot>]) {
             member.announced_address_cause = at_target.and_then(|failed| failed.error_cause);
         }
 
-        // A node without a node table (loading, or lacking permission) still reports its role in INFO. But every server reports
-        // the role of a primary while it loads its file after a start.
+        // A node without a node table (loading, or lacking permission) still reports its role in INFO. A known replica keeps its role
+        // while it loads, because every server reports `role:master` while it loads its file after a start.
         if let (Err(_), Ok(replication)) = (&snapshot.cluster_nodes, &snapshot.replication)
             && !(snapshot.is_loading() && member.role == Some(Role::Replica))
         {
@@ -324,8 +324,8 @@ fn assign_snapshots(members: &mut [Member], snapshots: &[Arc<NodeSnapshot>]) {
     }
 }
 
-/// Finds out which other node replied at the address of a member. It is not always a member: a node that lost its files
-/// is alone.
+/// Sets `replaced_by` for each member at whose address a node with another id has replied. That node need not be a member: for example,
+/// a node that has lost its `nodes.conf` starts with a new id and without peers.
 fn find_replacements(members: &mut [Member], all_snapshots: &[Arc<NodeSnapshot>]) {
     for member in members.iter_mut().filter(|member| member.snapshot.is_none()) {
         let found = all_snapshots.iter().find(|snapshot| member.last_target() == Some(&snapshot.target));
@@ -338,8 +338,8 @@ fn find_replacements(members: &mut [Member], all_snapshots: &[Arc<NodeSnapshot>]
 /// A node that was reached both through a seed and at its own address has two snapshots. The one from its own address is kept if it
 /// has no error, so that seeds which are not needed can be recognised. Otherwise the first one is kept.
 ///
-/// Of several servers with one id, the server of the `previous` view is kept. The other one would look like a restart without the
-/// data.
+/// If several servers have the same id, the server of the `previous` view is preferred, because a switch to another server would look
+/// like a restart that lost the data.
 fn remove_duplicates(
     translator: &AddressTranslator,
     snapshots: &mut Vec<Arc<NodeSnapshot>>,
@@ -390,7 +390,8 @@ fn assign_labels(members: &mut [Member]) {
 
 /// Counts how many peers flag each member, and whether a majority flags it FAIL.
 fn count_flags(view: &mut ClusterView) {
-    // In a paste, the table of a replica counts, too: it sets the flag FAIL only after a majority has agreed.
+    // In pasted text, the table of a replica counts like that of a voting primary, because a replica sets the flag FAIL only after a
+    // majority has agreed.
     let is_voting: Vec<bool> =
         view.members.iter().map(|member| view.is_pasted || view.is_voting_primary(member.id)).collect();
     let voters = view

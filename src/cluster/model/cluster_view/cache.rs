@@ -8,19 +8,19 @@ use crate::model::cluster_nodes::NodeId;
 #[derive(Debug, Default)]
 pub(crate) struct ViewCache {
     pub(super) quorum: OnceLock<usize>,
-    /// The index of the successor of each member, by its index.
+    /// For each member, by its index: the index of the node that has taken over its slots.
     pub(super) successors: OnceLock<Vec<Option<usize>>>,
-    /// The index of the side of a partition with most votes.
+    /// The index in `partitions` of the side that has the most voting primaries.
     pub(crate) main_group: OnceLock<Option<usize>>,
     /// All voting primaries, ascending.
     pub(crate) voters: OnceLock<Vec<NodeId>>,
     /// The voting primaries that work, ascending.
     pub(crate) working_voters: OnceLock<Vec<NodeId>>,
-    /// Whether each member is cut off, by its index.
+    /// For each member, by its index: whether it is cut off from its peers.
     pub(crate) cut_off: OnceLock<Vec<bool>>,
 }
 
-/// A copy of a view may be changed, so its cache is empty.
+/// Cloning returns an empty cache, because the cloned view may be changed, which would make the cached values wrong.
 impl Clone for ViewCache {
     fn clone(&self) -> Self {
         Self::default()

@@ -24,7 +24,7 @@ pub struct DeadEnd<'a> {
 }
 
 impl ClusterView {
-    /// The nodes with this endpoint type.
+    /// The members whose `cluster-preferred-endpoint-type` has this value.
     pub fn directing_by(&self, endpoint_type: &str) -> Vec<&Member> {
         self.members.iter().filter(|member| member.setting(ENDPOINT_TYPE) == Some(endpoint_type)).collect()
     }
@@ -37,7 +37,8 @@ impl ClusterView {
         self.owners().filter_map(|owner| Some((owner, self.hostname_of(owner)?))).collect()
     }
 
-    /// Finds endpoints `?`, and empty ones that lead back to the node that was queried.
+    /// Finds the endpoints that cannot lead clients to an owner. With the endpoint type `hostname`, an owner without a host name is
+    /// sent as `?`. With `unknown-endpoint`, clients reuse their current host, which fails if several owners have the same port.
     pub fn find_dead_ends(&self) -> Vec<DeadEnd<'_>> {
         let mut found = Vec::new();
         if let directing @ [_, ..] = &self.directing_by("hostname")[..] {
@@ -74,7 +75,7 @@ fn replies_over_tcp(member: &Member) -> bool {
     member.is_up() && matches!(member.replies_at(), Some(Target::Tcp(_)))
 }
 
-/// Whether a node lists one port of each peer for all clients, as servers before 7.2 do.
+/// Whether a node reports the same port of a peer to clients with and without TLS, as servers before 7.2 do.
 fn has_one_port(member: &Member) -> bool {
     member.has_feature(Feature::PortForEachProtocol) == Some(false)
 }
@@ -89,8 +90,8 @@ pub fn find_port_zero<'a>(view: &'a ClusterView, owner: &Member) -> Vec<(&'a Mem
         .collect()
 }
 
-/// The address at which replicas are connected to an owner that the exporter cannot connect to, if it differs from the address for
-/// clients. Only Valkey announces two addresses.
+/// Returns the address through which a replica is connected to an owner, if the exporter cannot connect to that owner and the address
+/// for clients is a different one. Only Valkey can announce separate addresses for clients and for peers.
 pub fn find_replication_address(view: &ClusterView, owner: &Member) -> Option<Address> {
     if !owner.has_connect_failure() {
         return None;

@@ -1,5 +1,6 @@
-//! Whose keys a node holds. A replica that comes from another shard keeps the keys of that shard until its first sync, and the
-//! servers can elect it meanwhile. Its replication id shows that: it is still the id of its former primary.
+//! Detects nodes that hold the keys of another shard. A replica that comes from another shard keeps the keys of that shard until its
+//! first sync, and the servers can elect it meanwhile. It is recognised by its replication id, which is still that of its former
+//! primary.
 
 use itertools::Itertools;
 
@@ -64,7 +65,7 @@ fn find_foreign_keys(
         Some(known) if member.is_primary() => known.count.min(keys),
         _ => keys,
     };
-    // Around an election, the primary that the node follows can be without slots for a moment.
+    // Around an election, the node's primary can be without slots for a moment. That alone must not make the node's keys foreign.
     let is_foreign = (owner.owns_slots() || known.is_some()) && owner.slots.is_disjoint(slots);
     is_foreign.then(|| Box::new(ForeignKeys { replid: replid.clone(), slots: slots.clone(), count }))
 }

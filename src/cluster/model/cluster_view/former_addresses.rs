@@ -14,7 +14,7 @@ use crate::model::node_snapshot::NodeSnapshot;
 /// container again.
 const MAX_SILENCE: f64 = 360.0;
 
-/// Gives each member without an address the one that it had before.
+/// Sets `former_address` for each member whose address the node tables have lost, so that the exporter goes on querying there.
 pub(super) fn keep_former_addresses(
     view: &mut ClusterView,
     previous: &ClusterView,
@@ -64,7 +64,8 @@ impl ClusterView {
             }
         }
 
-        // A member that was reset, or lost its files, still runs there with another id. A seed may lead to another cluster.
+        // Two kinds of non-members are queried again: single nodes, which may be members that were reset or lost their files, and
+        // seeds, which may lead to another cluster.
         let outside = self.non_members.iter().filter(|node| node.is_alone || node.is_seed);
         targets.extend(outside.map(|node| &node.target));
         targets

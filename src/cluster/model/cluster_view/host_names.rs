@@ -34,7 +34,7 @@ impl<'a> Pod<'a> {
     }
 }
 
-/// Reads a name of the form `POD.SERVICE.NAMESPACE.svc`, which the domain of the cluster may follow.
+/// Parses a host name of the form `POD.SERVICE.NAMESPACE.svc`, with or without a suffix such as `.cluster.local`.
 pub fn find_pod(host_name: &str) -> Option<Pod<'_>> {
     let (name, service) = host_name.split_once('.')?;
     let mut parts = service.split('.').skip(1);
@@ -105,7 +105,7 @@ impl ClusterView {
                 || self.host_names.values().any(|name| find_pod(&name.full).is_some()))
     }
 
-    /// Adds names from elsewhere for the members that have none. DNS has no name for a pod that is gone.
+    /// Adds host names from `names` for the members that have none yet. That is needed because DNS has no name for a pod that is gone.
     #[doc(hidden)]
     pub fn add_known_names(&mut self, names: &BTreeMap<NodeId, HostName>) {
         for member in &self.members {
@@ -119,7 +119,8 @@ impl ClusterView {
         }
     }
 
-    /// Adds the Service to the short name of a pod, if another pod of its StatefulSet is known.
+    /// Expands the short name of a pod, such as `redis-2`, to its DNS name. The Service is taken from another pod of the same
+    /// StatefulSet; `None` if no such pod is known.
     fn complete_pod_name(&self, name: &str) -> Option<String> {
         let (set, _) = name.rsplit_once('-')?;
         let mut pods = self.host_names.values().filter_map(|other| find_pod(&other.full));
@@ -160,8 +161,8 @@ impl ClusterView {
         named
     }
 
-    /// The remark after the label of a node in a text: the name of its pod or host, and its new address unless `text` contains that
-    /// address.
+    /// Writes the remark that follows the label of a node in `text`, such as `redis-0, replies at 10.0.0.9:6379`. The new address is
+    /// left out if `text` already contains it.
     #[doc(hidden)]
     pub fn write_remark(&self, member: &Member, text: &str) -> Option<String> {
         let address =
@@ -180,8 +181,8 @@ pub fn can_have_name(view: &ClusterView, id: NodeId) -> bool {
     view.member(id).is_some() || view.list_empty_servers().any(|server| server.id == id)
 }
 
-/// The server that runs in the pod of a missing node now. That pod has lost its volume, so the node does not return without a repair. A
-/// pod in which several servers run proves nothing, so the port must be the same.
+/// Finds the server with another id that now runs in the pod of a missing node. Such a pod has lost its volume, so the node does not
+/// return without a repair. The port must be the same, too, because a pod can run several servers.
 pub fn find_successor_in_pod(view: &ClusterView, member: &Member) -> Option<NodeId> {
     let pod = view.pod_of(member)?;
     if view.is_running(member) {
@@ -207,7 +208,7 @@ pub fn find_successor_in_pod(view: &ClusterView, member: &Member) -> Option<Node
     Some(id)
 }
 
-/// Whether the nodes run in pods or in other containers, where a server is usually process 1.
+/// Whether the nodes run in pods or in other containers. A container is recognised by a server with the process id 1.
 pub fn has_containers(view: &ClusterView) -> bool {
     view.has_pods()
         || (!view.facts.has_provider() && view.snapshots().any(|node| node.unsigned("process_id") == Some(1)))

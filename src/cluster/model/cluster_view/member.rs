@@ -72,7 +72,7 @@ pub struct Member {
     pub is_failed: bool,
 }
 
-/// The address of a member that no node table has any more.
+/// The address that a member had before all node tables lost it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct FormerAddress {
     pub(super) target: Target,
@@ -80,15 +80,15 @@ pub struct FormerAddress {
     pub(super) used_at: MonotonicTime,
 }
 
-/// The keys that a node has copied in another shard.
+/// The keys that a node still holds from its time as a replica in another shard.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct ForeignKeys {
     /// The replication id of the other shard.
     pub(super) replid: String,
     /// The slots of the other shard.
     pub(super) slots: SlotSet,
-    /// The number of these keys. After a promotion it is the lowest number of keys since, because clients add only keys of the new
-    /// shard.
+    /// The number of these keys. After a promotion, it is the lowest key count seen since then, because the keys that clients add
+    /// belong to the new shard.
     pub(super) count: u64,
 }
 
@@ -142,7 +142,7 @@ impl Member {
         self.snapshot.as_ref().is_some_and(|snapshot| snapshot.is_table_outdated)
     }
 
-    /// The last pong of each peer that the node flags or has no link to, ascending by id.
+    /// The time of the last pong from each peer that the node flags or has no link to, ascending by id.
     #[doc(hidden)]
     pub fn last_pongs(&self) -> &[(NodeId, WallTime)] {
         let shared = self.snapshot.as_ref().and_then(|snapshot| snapshot.shared_pongs.as_deref());
@@ -222,8 +222,8 @@ impl Member {
         self.snapshot.as_deref().is_some_and(NodeSnapshot::has_replica_waiting_for_sync)
     }
 
-    /// The address at which a replica connects to its primary. It stays when the node tables lose or change the address of that
-    /// primary.
+    /// The address at which a replica connects to its primary (INFO `master_host` and `master_port`). The replica can keep using it
+    /// after the node tables have lost or changed the address of that primary.
     #[doc(hidden)]
     pub fn called_address(&self) -> Option<Address> {
         let info = self.info()?;
@@ -283,7 +283,8 @@ impl Member {
         SlotSet::all().difference(&SlotSet::union_of(owners.map(|row| &row.slots)))
     }
 
-    /// Whether the node can be started at its address. It cannot if the address is lost, or if another server has it.
+    /// Whether the member's address is known, and no other server replies there. Only then can the node be started again at that
+    /// address.
     #[doc(hidden)]
     pub fn has_its_address(&self) -> bool {
         self.target.is_some() && self.replaced_by.is_none()
@@ -307,8 +308,8 @@ impl Member {
         matches!(self.query_error(), Some(QueryError::Busy(_)))
     }
 
-    /// `FUNCTION` or `SCRIPT`: the word before `KILL` in the command that unblocks the node. The server names that command in its
-    /// `BUSY` error.
+    /// Returns `FUNCTION` if the blocked node needs `FUNCTION KILL`, and otherwise `SCRIPT` for `SCRIPT KILL`. The server names the
+    /// right command in its `BUSY` error.
     #[doc(hidden)]
     pub fn find_script_kind(&self) -> &'static str {
         match self.query_error() {

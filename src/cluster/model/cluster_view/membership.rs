@@ -33,13 +33,13 @@ pub struct SeedAddress {
     pub was_member: bool,
 }
 
-/// Where the configuration locates the cluster.
+/// What the configuration provides to identify the cluster: its seeds, and the nodes of the other configured clusters.
 #[derive(Clone, Debug, Default)]
 pub struct ClusterSeeds {
     /// Addresses of the cluster's seeds.
     pub addresses: Vec<SeedAddress>,
-    /// Node ids of each other configured cluster. Two clusters that were merged and separated again still know each
-    /// other's nodes: if the seeds reply and do not lead to such a node, it is left to the other cluster.
+    /// The node ids of each other configured cluster. Two clusters that were merged and separated again still list each other's nodes.
+    /// So if the seeds reply and do not list such a node, it does not count as a known member of this cluster.
     pub other_clusters: Vec<Arc<BTreeSet<NodeId>>>,
 }
 
@@ -180,9 +180,9 @@ fn choose_cluster(groups: Vec<Vec<ReplyingNode<'_>>>) -> Vec<ReplyingNode<'_>> {
 /// Chooses a cluster if there is a previous one, and returns whether it is another cluster. `known` are the members of the previous
 /// cluster, ascending by id.
 ///
-/// The previous cluster is kept if a seed leads to it, or if no seed replies. Otherwise the cluster to which the seeds lead is
-/// chosen. If only addresses of former members lead there, it is chosen only if no known node replies, and its nodes have at least
-/// half of the known addresses.
+/// The previous cluster is kept if a seed leads to it, or if no seed replies. Otherwise the cluster to which the seeds lead is chosen.
+/// But a seed at the address of a former member may lead there only because the address was reused. If all its seeds are like that, a
+/// cluster is chosen only if no known node replies, and its nodes have at least half of the known addresses.
 fn keep_or_replace_cluster<'a>(
     sources: &[ReplyingNode<'a>],
     known: &[&Member],
@@ -207,7 +207,7 @@ fn keep_or_replace_cluster<'a>(
         return (choose_cluster(others), true);
     }
 
-    // A member that was reset and joined to another cluster may have kept its id.
+    // Not every known id counts, because a member that was reset and joined to another cluster may have kept its id.
     (keep_previous_cluster(replying.clone(), &replying, known), false)
 }
 
@@ -227,7 +227,7 @@ fn keep_previous_cluster<'a>(
         is_same_cluster(ids_in_table(node.table), known.iter().map(|member| member.id))
             || match *current {
                 Some(current) => are_of_same_cluster(node.table, current),
-                // New nodes may reply before the others do.
+                // No known node replies. New nodes may be the first to reply, so a table counts if it lists a known node as healthy.
                 None => node.table.rows.iter().any(|row| is_known(known, row.id) && !row.is_flagged()),
             }
     });
@@ -253,7 +253,7 @@ fn reply_at_most_addresses(nodes: &[ReplyingNode<'_>], known: &[&Member]) -> boo
     replying * 2 >= known.len()
 }
 
-/// The ids of these nodes, of the nodes in their tables, and so on.
+/// Collects the ids of the `start` nodes, of all nodes in their node tables, of all nodes in the tables of those, and so on.
 fn collect_member_ids(start: &[ReplyingNode<'_>], sources: &[ReplyingNode<'_>]) -> BTreeSet<NodeId> {
     let tables: BTreeMap<NodeId, &NodeTable> =
         sources.iter().map(|source| (source.id, source.table)).collect();
@@ -280,8 +280,8 @@ fn ids_in_table(table: &NodeTable) -> impl Iterator<Item = NodeId> + Clone {
     table.rows.iter().filter(|row| !row.handshake).map(|row| row.id)
 }
 
-/// Whether two ascending lists of ids share more than half of the shorter one. So a cluster that grows, shrinks or
-/// merges stays the same one, and a node that moved to another cluster does not make the two the same.
+/// Whether two ascending lists of node ids describe the same cluster: they must share more than half of the shorter list. So a cluster
+/// that grows, shrinks or merges stays the same cluster, while one node that has moved does not make two clusters the same.
 pub fn is_same_cluster(
     one: impl Iterator<Item = NodeId> + Clone,
     other: impl Iterator<Item = NodeId> + Clone,

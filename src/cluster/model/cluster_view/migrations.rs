@@ -37,7 +37,7 @@ impl ClusterView {
         for member in &self.members {
             let Some(cluster_nodes) = member.cluster_nodes() else { continue };
 
-            // An entry of a replica is about its primary.
+            // A replica only repeats the open slots of its primary, so the primary is the node that migrates.
             let node = if member.is_primary() { Some(member.id) } else { member.primary };
             for open in &cluster_nodes.open_slots {
                 let migration = slots.entry(open.slot).or_insert_with(|| OpenMigration {
@@ -83,14 +83,14 @@ impl ClusterView {
         self.migration_bytes_received(migration.target?)
     }
 
-    /// Bytes that a primary has received by atomic migrations since it was started. Redis counts them as replication, of
-    /// which a primary receives nothing else; Valkey on their own.
+    /// Bytes that a primary has received by atomic migrations since it was started. Valkey has a separate counter for them. Redis
+    /// counts them as replication input, and a primary has no other such input.
     pub fn migration_bytes_received(&self, target: NodeId) -> Option<u64> {
         self.member(target)?.snapshot.as_ref()?.count_imported_bytes()
     }
 
-    /// Number of keys in these slots on a node; `None` if none of the slots was counted there, or not in all databases: slots
-    /// that seem empty may be closed, which deletes what they hold.
+    /// Number of keys in these slots on a node; `None` if none of the slots was counted there. Also `None` if the node has keys outside
+    /// database 0, which the count misses: somebody might close a slot that only seems empty, and so delete its keys.
     pub fn count_keys_at(&self, id: NodeId, slots: &SlotSet) -> Option<u64> {
         let snapshot = self.member(id)?.snapshot.as_ref()?;
         if snapshot.has_keys_in_other_databases() {
@@ -99,8 +99,8 @@ impl ClusterView {
         snapshot.count_keys_in(slots)
     }
 
-    /// Slots whose keys should be counted on a node in the next poll, at most `limit`: those that it is giving away,
-    /// and on every primary the slots without owner, because the node that holds their keys should get them.
+    /// Chooses at most `limit` slots whose keys the next poll counts on a node. These are the slots that migrate away from the node. On
+    /// a primary, the unassigned slots follow, because the node that holds their keys should become their owner.
     pub fn slots_to_count(&self, open: &[OpenMigration], member: &Member, limit: usize) -> Vec<u16> {
         let migrating = open.iter().filter(|migration| migration.source == Some(member.id));
         let unassigned = member.is_primary().then_some(&self.coverage.unassigned);

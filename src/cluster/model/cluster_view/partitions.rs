@@ -34,8 +34,8 @@ pub(super) fn find_partitions(view: &ClusterView) -> Vec<Vec<usize>> {
     groups
 }
 
-/// Disjoint sets of members (union-find). Each member points to one of its set with a lower index, or to itself if it
-/// has the lowest.
+/// Disjoint sets of members (union-find). The entry of each member is the index of a lower member of the same set. The lowest member of
+/// a set points to itself.
 struct DisjointSets(Vec<usize>);
 
 impl DisjointSets {

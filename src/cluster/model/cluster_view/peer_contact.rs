@@ -7,12 +7,12 @@ use super::{ClusterView, Member};
 use crate::model::cluster_nodes::{DoubtfulLink, NodeId, NodeRow};
 use crate::model::time::WallTime;
 
-/// The time that peers get to flag a node, in node timeouts. They need one and a half.
+/// How long the exporter waits for peers to flag an unreachable node, in node timeouts. Peers need 1.5 node timeouts.
 const WAIT_IN_TIMEOUTS: f64 = 2.0;
 
-/// The shortest time that peers get to flag a node, in seconds. Within it, an idle primary pings its replicas three times.
+/// The shortest wait for peers to flag a node, in seconds. In this time, an idle primary pings its replicas three times by default.
 const MIN_WAIT: f64 = 30.0;
-/// The longest time that peers get to flag a node, in seconds.
+/// The longest wait for peers to flag a node, in seconds, however long the node timeout is.
 const MAX_WAIT: f64 = 60.0;
 
 /// What the peers of a node report about their bus links to that node.
@@ -29,7 +29,7 @@ pub struct PeerContact {
 }
 
 impl PeerContact {
-    /// Whether no peer reaches the node, and most have tried.
+    /// Whether no peer reaches the node, and the peers that miss it outnumber the `undecided` ones.
     pub fn is_broken(&self) -> bool {
         self.reaching == 0 && self.missing > self.undecided
     }
@@ -77,7 +77,8 @@ impl Member {
 }
 
 impl ClusterView {
-    /// Finds out which peers get replies from a member. The old node tables of a large cluster are left out.
+    /// Counts the peers that get replies from a member, and those that do not. Node tables that are 30 seconds old or older are
+    /// ignored; a large cluster has such tables.
     #[doc(hidden)]
     pub fn find_peer_contact(&self, member: &Member) -> PeerContact {
         let mut contact = PeerContact::default();
@@ -90,8 +91,8 @@ impl ClusterView {
         contact
     }
 
-    /// The peers from which a member awaits an overdue pong although it does not flag them. Each has the seconds for which the ping
-    /// had waited when the node table was read.
+    /// Lists the peers from which a member awaits an overdue pong, although it does not flag them. Each peer comes with the age of the
+    /// unanswered ping in seconds, at the time when the node table was read.
     #[doc(hidden)]
     pub fn list_late_pings<'a>(&'a self, member: &'a Member) -> impl Iterator<Item = (&'a Member, f64)> {
         member.doubtful_links().iter().filter_map(move |link| {
@@ -101,8 +102,9 @@ impl ClusterView {
     }
 }
 
-/// Whether no other node hears from a member, and its peers have had their time to flag it. `was_lost` is the result of the previous
-/// poll: when a clock that was set back passes the last pong, that pong looks new.
+/// Whether no other node gets replies from a member, for long enough that its peers should have flagged it. `was_lost` is the result of
+/// the previous poll, and skips the wait. Otherwise the wait could begin again: when a clock that was set back catches up with the last
+/// pong, that pong looks new.
 pub(super) fn is_lost_to_peers(view: &ClusterView, member: &Member, was_lost: bool) -> bool {
     if view.is_pasted || !view.facts.has_gossip {
         return false;
@@ -118,7 +120,7 @@ pub(super) fn is_lost_to_peers(view: &ClusterView, member: &Member, was_lost: bo
 
     match contact.silence {
         Some(silence) => silence >= (WAIT_IN_TIMEOUTS * view.node_timeout()).clamp(MIN_WAIT, MAX_WAIT),
-        // Peers whose clocks were set back cannot measure the silence either, so waiting for their flags is useless.
+        // No peer can measure the silence. If a clock was set back, the flags may never come, so the exporter does not wait for them.
         None => view.members.iter().any(Member::has_clock_set_back),
     }
 }
@@ -130,7 +132,8 @@ fn hears_primary(replica: &Member) -> bool {
     replica.is_link_up() && idle.is_none_or(|idle| idle.abs() < MIN_WAIT)
 }
 
-/// Seconds since a time in the node table of a peer, by its own clock; `None` if that time is in the future.
+/// The age in seconds of a ping or pong time in the node table of a peer, when that table was read. It is measured by the peer's own
+/// clock; `None` if the time is in the future.
 fn measure_age(view: &ClusterView, peer: &Member, at: WallTime) -> Option<f64> {
     let snapshot = peer.snapshot.as_deref()?;
     // A time of 0 means that the peer has had no pong since its start.

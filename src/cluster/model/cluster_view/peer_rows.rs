@@ -7,9 +7,10 @@ use itertools::Itertools;
 use super::{ClusterView, Member, ReportedTable};
 use crate::model::cluster_nodes::{NodeId, NodeRow};
 
-/// To share the position of an equal row, a row is compared with at most this many earlier rows about the same node.
+/// How many distinct rows about one node are remembered while the index is built. A later row that equals one of them reuses its
+/// position.
 const MAX_COMPARED: usize = 4;
-/// The position of a row that a table lacks.
+/// Marks that a node table has no row about a member.
 const MISSING: RowPosition = RowPosition { table: u32::MAX, row: u32::MAX };
 
 /// Where a row is stored: the index of its node table, and its index in that table.
@@ -62,13 +63,13 @@ impl ClusterView {
         self.node_tables.get(table as usize)?.table.rows.get(row as usize)
     }
 
-    /// The row of the member with this index in the table with this index.
+    /// The row about a member in a node table. `table` is an index into `node_tables`, and `member` an index into `members`.
     #[doc(hidden)]
     pub fn find_row(&self, table: usize, member: usize) -> Option<&NodeRow> {
         self.find_row_at(*self.rows.0.get(member * self.node_tables.len() + table)?)
     }
 
-    /// Each distinct table with its row of a node.
+    /// Lists each distinct node table with its row about the node `id`; the row is `None` if the table lacks that node.
     #[doc(hidden)]
     pub fn list_rows(&self, id: NodeId) -> impl Iterator<Item = (&ReportedTable, Option<&NodeRow>)> {
         let member = self.index_of(id);
@@ -83,7 +84,8 @@ impl ClusterView {
             && self.matching_peer_rows(member.id, NodeRow::is_flagged).any(|(peer, _)| !peer.is_failed)
     }
 
-    /// Whether a peer lists a member, and none flags it. If it does not reply, perhaps only the exporter cannot reach it.
+    /// Whether at least one peer lists a member, and no peer flags it. If such a member does not reply, perhaps only the exporter
+    /// cannot reach it.
     pub fn is_reported_healthy(&self, member: &Member) -> bool {
         member.flagged_by == 0 && self.peer_rows(member.id).any(|(_, row)| !row.is_flagged())
     }
@@ -95,8 +97,8 @@ impl ClusterView {
             .count()
     }
 
-    /// Addresses at which peers are connected to a live member, although it announces another one. The node has several
-    /// addresses, or another server has the same id.
+    /// Lists the rows in which peers show a replying member as healthy, but at another address than the member announces. Either the
+    /// node has several addresses, or another server has the same id.
     pub fn other_addresses(&self) -> impl Iterator<Item = &NodeRow> {
         let live = self.members.iter().filter(|member| member.is_up());
         live.flat_map(|member| {
@@ -107,7 +109,7 @@ impl ClusterView {
         })
     }
 
-    /// What the node table of each peer that replied contains about a node.
+    /// Lists each peer whose node table has the node `id`, together with its row about that node.
     pub fn peer_rows(&self, id: NodeId) -> impl Iterator<Item = (&Member, &NodeRow)> {
         self.matching_peer_rows(id, |_| true)
     }

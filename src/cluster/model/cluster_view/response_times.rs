@@ -1,12 +1,12 @@
-//! How long a node took to reply, as far as the delay was not that of the exporter.
+//! Measures the response time of a node, without delays that the exporter itself has caused.
 
 use std::time::Duration;
 
 use super::ClusterView;
 use crate::model::node_snapshot::NodeSnapshot;
 
-/// The response time of a node, without the pauses of the exporter that may have held up the query or the reply. After any other
-/// pause, the exporter has seen that the reply was still missing.
+/// The response time of a node, minus the pauses of the exporter that overlap the sending of the query or the reading of the reply. A
+/// pause in between is not subtracted: the reply was still missing after it, so the node itself was slow.
 pub fn measure_response(view: &ClusterView, snapshot: &NodeSnapshot) -> Option<Duration> {
     let time = snapshot.response_time?;
     let sent = snapshot.queried_at;

@@ -8,7 +8,8 @@ use crate::model::errors::{CommandError, find_denied_user};
 use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::service::{SELF_HOSTED, Service, ServiceFacts, ServiceSettings};
 
-/// Determines the facts of one poll. While no node replies, those of the `previous` view hold.
+/// Determines the facts about the service for one poll. While no node replies, the service and `has_gossip` are taken from the
+/// `previous` view.
 pub(super) fn determine_facts(
     settings: &ServiceSettings,
     snapshots: &[Arc<NodeSnapshot>],
@@ -30,7 +31,7 @@ pub(super) fn determine_facts(
         addresses_are_hosts: configured.addresses_are_hosts.unwrap_or(row.addresses_are_hosts),
         has_gossip: configured
             .has_gossip
-            // The endpoints of a service without gossip may show the pong times of nodes that are hidden behind them.
+            // If the table of services rules out gossip, the replies are ignored: an endpoint may show pong times of nodes behind it.
             .or((!row.has_gossip).then_some(false))
             .or_else(|| find_gossip(snapshots))
             .or_else(|| known_gossip.map(|previous| previous.has_gossip))
@@ -62,8 +63,8 @@ fn recognise_service(snapshot: &NodeSnapshot) -> Option<&'static Service> {
     }
 }
 
-/// Whether a node has one of the ports that Memorystore uses, and refuses CONFIG GET to the user `default`, who may run every
-/// command unless somebody has changed that.
+/// Whether a node looks like Google Memorystore: it has a port in the range of that service, and refuses CONFIG GET to the user
+/// `default`. On other servers, that user may usually run every command.
 fn is_like_memorystore(snapshot: &NodeSnapshot) -> bool {
     const PORTS: std::ops::RangeInclusive<u16> = 11_000..=13_047;
     let mut refusals = snapshot.denied_commands.iter().filter(|denied| denied.command == "config_get");
@@ -74,9 +75,9 @@ fn is_like_memorystore(snapshot: &NodeSnapshot) -> bool {
             .is_some_and(|own| PORTS.contains(&own.port))
 }
 
-/// Whether nodes observe each other; `None` if no reply shows it. One node that has received a pong is enough.
+/// Whether the nodes gossip over a cluster bus; `None` if no reply shows it. One node that has received a pong is enough.
 fn find_gossip(snapshots: &[Arc<NodeSnapshot>]) -> Option<bool> {
-    // Kvrocks shows the current time for the last pong of every node, and gets its node table from a controller.
+    // Kvrocks has no gossip, and gets its node table from a controller. Its pong times prove nothing: they are always the current time.
     if snapshots.iter().any(|snapshot| snapshot.text("kvrocks_version").is_some()) {
         return Some(false);
     }

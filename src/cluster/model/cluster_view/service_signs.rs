@@ -1,7 +1,8 @@
 //! The signs that a node does not serve its clients. They are worked out once in each poll. The coverage of the slots, priorities,
 //! the impact, gaps and the records of incidents all read them.
 //!
-//! The view has the signs that two polls show. `trackers::service_signs` adds those that need the stalls or a list of clients.
+//! The cluster view has the signs that follow from this poll and the previous one. `trackers::service_signs` adds those that need
+//! measured stalls or CLIENT LIST.
 
 use super::peer_contact::is_lost_to_peers;
 use super::{ClusterView, Member};
@@ -9,7 +10,7 @@ use crate::model::errors::{ErrorCause, QueryError};
 use crate::model::gap_reason::GapReason;
 use crate::model::time::MonotonicTime;
 
-/// Bytes that an idle primary may send to its replicas between two polls: pings.
+/// The most bytes that the pings of an idle primary add to the replication stream between two polls. More bytes mean writes.
 const MAX_IDLE_STREAM: u64 = 500;
 
 /// Why the slots of an owner count as uncovered. [`Coverage`](super::Coverage) describes each reason.
@@ -22,7 +23,7 @@ pub enum OutageReason {
     Unresponsive,
 }
 
-/// What one poll shows about the service of a node.
+/// What one poll shows about whether a node serves its clients.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ServiceSigns {
     /// Why an owner does not work, as far as its peers or a second poll confirm that.
@@ -88,7 +89,7 @@ impl ServiceSigns {
         signs
     }
 
-    /// Whether the node serves no request at all, or no write, or whether the exporter cannot tell.
+    /// Whether clients of the node may be failing: it serves no requests, serves no writes, or does not reply to the exporter.
     pub fn may_block_clients(&self) -> bool {
         self.is_uncovered || self.is_silent || self.is_loading || self.is_refusing || self.is_paused
     }
@@ -155,7 +156,7 @@ impl ClusterView {
             && (member.error_cause() == Some(ErrorCause::ConnectionRefused) || !member.has_its_address())
     }
 
-    /// Whether the poll shows nothing about the service: no node replies, and no host shows that its server has ended.
+    /// Whether the poll cannot show if clients are served: no node replies, and no host shows that its server has ended.
     #[doc(hidden)]
     pub fn is_blind(&self) -> bool {
         self.signs.iter().all(|signs| signs.is_silent && !signs.has_ended) && !self.signs.is_empty()
@@ -175,8 +176,8 @@ fn is_blocked(member: &Member) -> bool {
         || matches!(member.query_error(), Some(QueryError::Busy(_)))
 }
 
-/// Whether a node has accepted connections and has not replied in two polls. It does not count if half of the nodes or more are like
-/// that, because then only the exporter's connections are slow.
+/// Whether a node has accepted the connection but not replied, both in this poll and in the previous one. Always `false` if half of the
+/// nodes or more behave like that, because the cause is then probably on the exporter's side.
 fn is_unresponsive(view: &ClusterView, previous: &ClusterView, member: &Member) -> bool {
     previous.polled_at < view.polled_at
         && has_no_reply(member)
@@ -203,7 +204,7 @@ fn received_bytes(previous: &ClusterView, replica: &Member) -> Option<u64> {
     replica.replication()?.offset?.checked_sub(before.replication()?.offset?)
 }
 
-/// Whether a node could not be reached. One that rejects the exporter's login or its commands has replied.
+/// Whether the exporter could not reach a node. A node that rejects the exporter's login or commands counts as reached.
 fn is_unreachable(member: &Member) -> bool {
     match member.query_error() {
         _ if member.error_cause() == Some(ErrorCause::RepliesCutOff) => false,
@@ -213,8 +214,8 @@ fn is_unreachable(member: &Member) -> bool {
     }
 }
 
-/// Whether any node has been running since before `since`. If all hosts refused the exporter at that time, a firewall or a proxy
-/// caused the refusals, and clients may have been served.
+/// Whether the uptime of any node shows that it has been running since before `since`. If all hosts refused the exporter's connections
+/// at that time, a firewall or a proxy caused the refusals, and clients may have been served.
 pub fn has_kept_running(view: &ClusterView, since: MonotonicTime) -> bool {
     let mut uptimes = view.members.iter().filter_map(|member| member.snapshot_with_info()?.uptime_seconds());
     uptimes.any(|uptime| uptime as f64 > view.polled_at.seconds_since(since) + 1.0)

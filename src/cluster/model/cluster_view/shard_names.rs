@@ -11,7 +11,8 @@ pub(super) fn assign_shards(view: &mut ClusterView, previous: Option<&ClusterVie
     for (primary, mut indices) in
         group_by(0..view.members.len(), |index| primary_of_shard(&view.members[*index]))
     {
-        // The shard id is queried rarely, and a replica had another one before it joined.
+        // Puts the primary first, so that its shard id is preferred. The id is queried rarely, so a replica that has just joined may
+        // still show that of its former shard.
         indices.sort_by_key(|index| view.members[*index].id != primary);
         let name = find_name(view, &view.members_at(&indices), previous);
         for index in indices {
@@ -21,9 +22,9 @@ pub(super) fn assign_shards(view: &mut ClusterView, previous: Option<&ClusterVie
 }
 
 impl ClusterView {
-    /// Lists the shards without a live node that an exporter without history names differently. Each entry has the name here, and the
-    /// other name, its *alias*. Such an exporter cannot query the shard id, and does not know to which shard a replaced primary has
-    /// belonged.
+    /// Lists the shards that a freshly started exporter would name differently, as pairs of the current name and the other name, its
+    /// *alias*. That happens if no node of a shard replies: the new exporter cannot query the shard id, and does not know to which
+    /// shard a replaced primary has belonged.
     #[doc(hidden)]
     pub fn list_shard_aliases(&self) -> Vec<(&str, String)> {
         let mut aliases = Vec::new();
@@ -45,7 +46,8 @@ impl ClusterView {
     }
 }
 
-/// The name for a primary and its replicas.
+/// Chooses the name of the shard that consists of these `nodes`: its shard id if a node reports one, else its previous name if that
+/// still fits, else its smallest node id.
 fn find_name(view: &ClusterView, nodes: &[&Member], previous: Option<&ClusterView>) -> Arc<str> {
     if let Some(id) = nodes.iter().find_map(|node| node.snapshot.as_ref()?.shard_id.as_ref().ok()) {
         return id.clone();
@@ -57,7 +59,8 @@ fn find_name(view: &ClusterView, nodes: &[&Member], previous: Option<&ClusterVie
         return smallest.to_string().into();
     };
 
-    // No node table shows to which shard a replaced primary belongs, until it follows the new one.
+    // No node table shows to which shard a replaced primary belongs, until it follows the new primary. So a shard that is named after
+    // such a node keeps its name while that node is down or still claims the slots.
     let named_after = NodeId::parse(before.shard.as_bytes())
         .and_then(|id| view.member(id))
         .filter(|node| node.id <= smallest);

@@ -41,7 +41,7 @@ impl Coverage {
         u32::from(crate::model::slots::SLOT_COUNT) - self.covered.len()
     }
 
-    /// The slots without a working owner by reason, which is a label value.
+    /// The slots without a working owner, grouped by reason. The reasons are used as label values.
     pub fn uncovered_by_reason(&self) -> [(&'static str, &SlotSet); 6] {
         [
             ("unassigned", &self.unassigned),
@@ -146,7 +146,7 @@ fn find_unassigned_by_most(view: &ClusterView) -> SlotSet {
     by_most
 }
 
-/// The slots of the node ids under which two servers reply.
+/// The slots of the owners whose node id is used by two running servers.
 pub fn find_duplicated_slots(view: &ClusterView) -> SlotSet {
     SlotSet::union_of(view.owners().filter(|owner| owner.duplicate.is_some()).map(|owner| &owner.slots))
 }
@@ -156,9 +156,9 @@ pub fn count_contested_slots(view: &ClusterView) -> u32 {
     view.coverage.conflicting.union(&find_duplicated_slots(view)).len()
 }
 
-/// Finds the owner from whose share these unassigned slots are missing. That owner has a slot next to each of their ranges. With
-/// these slots, it has no more than the largest other owner. The second condition rules out the slots of a removed node, which would
-/// give its neighbour twice as many.
+/// Guesses which owner has lost these unassigned slots. That owner has a slot next to each of their ranges, and with them it has at
+/// most one slot more than the largest other owner. The second condition rules out the slots of a removed node, which would give its
+/// neighbour twice as many as the others.
 pub fn find_owner_that_lacks<'a>(view: &'a ClusterView, slots: &SlotSet) -> Option<&'a Member> {
     let mut found = Vec::new();
     for owner in view.owners() {
@@ -166,13 +166,13 @@ pub fn find_owner_that_lacks<'a>(view: &'a ClusterView, slots: &SlotSet) -> Opti
             owner.slots.contains(first.saturating_sub(1)) || owner.slots.contains(last + 1)
         };
         let largest = view.owners().filter(|it| it.id != owner.id).map(|it| it.slots.len()).max();
-        // Equal shares differ by one slot.
+        // In an evenly split cluster, the owners differ by up to one slot.
         let fits = largest.is_some_and(|largest| owner.slots.len() + slots.len() <= largest + 1);
         if fits && slots.ranges().iter().all(is_next_to) {
             found.push(owner);
         }
     }
 
-    // A single slot between two owners fits both.
+    // A single slot between two owners fits both, so the owner with fewer slots is chosen.
     found.into_iter().min_by_key(|owner| owner.slots.len()).filter(|owner| owner.is_up())
 }

@@ -7,7 +7,7 @@
 use super::{ClusterView, Member};
 use crate::model::node_snapshot::Replication;
 
-/// Seconds without an acknowledgement after which one is missing. Replicas acknowledge once a second.
+/// Seconds after which the acknowledgement of a replica is overdue. Replicas send `REPLCONF ACK` once a second.
 const MIN_UNACKNOWLEDGED_SECONDS: u64 = 3;
 
 impl ClusterView {
@@ -18,7 +18,7 @@ impl ClusterView {
             .is_some_and(|seconds| seconds >= MIN_UNACKNOWLEDGED_SECONDS)
     }
 
-    /// The time since the sync of a replica whose link is up; 0 once it has acknowledged some data.
+    /// Seconds for which a replica with a working link has not acknowledged any data since its sync; 0 once it has.
     fn measure_unacknowledged_seconds(&self, replica: &Member) -> Option<u64> {
         if !replica.is_link_up() {
             return None;
@@ -26,7 +26,8 @@ impl ClusterView {
 
         let address = replica.announced_address.as_ref()?;
         let lines = &self.primary_of(replica)?.replication()?.replicas;
-        // Behind a NAT, any line can be that of the replica. After a reconnect, the replica can have two lines.
+        // If no `slaveN` line has the replica's address, as behind a NAT, all lines are considered. After a reconnect, the replica can
+        // have two lines. The lowest value counts.
         let is_listed = lines.iter().any(|line| line.has_address(address));
         let own_lines = lines.iter().filter(|line| !is_listed || line.has_address(address));
         let seconds = own_lines.map(|line| {
@@ -37,7 +38,7 @@ impl ClusterView {
     }
 }
 
-/// The replicas of a primary that have just acknowledged data.
+/// Counts the replicas of a primary that have acknowledged data within the last 3 seconds.
 pub fn count_acknowledging_replicas(replication: &Replication) -> usize {
     let lines = replication.replicas.iter();
     lines.filter(|line| line.acked_offset > 0 && line.ack_age_seconds < MIN_UNACKNOWLEDGED_SECONDS).count()

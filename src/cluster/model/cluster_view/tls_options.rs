@@ -4,17 +4,17 @@ use std::path::Path;
 
 use crate::model::shell_quote::quote_for_shell;
 
-/// Options for the two programs that printed commands run. Each option begins with a space.
+/// The TLS options for `redis-cli` and for the exporter in printed command lines. Each option begins with a space.
 #[derive(Clone, Debug, Default)]
 pub struct TlsOptions {
-    /// What follows `redis-cli --tls`.
+    /// The options that follow `redis-cli --tls`.
     pub redis_cli: String,
-    /// What follows a seed of this program.
+    /// The options that follow the seed in a command line of the exporter.
     pub exporter: String,
 }
 
 impl TlsOptions {
-    /// Adds an option, by its name in each program.
+    /// Adds an option for both programs. `redis_cli` and `exporter` are its flags in these programs.
     pub fn add(&mut self, redis_cli: &str, exporter: &str, value: Option<&str>) {
         let value = value.map_or_else(String::new, |value| format!(" {}", quote_for_shell(value)));
         self.redis_cli += &format!(" {redis_cli}{value}");

@@ -64,7 +64,8 @@ fn find_side(snapshot: &NodeSnapshot) -> Option<MigrationSide> {
     }
 }
 
-/// Whether a Redis server counts more connected replicas than it lists: it sends slots to their target as to a replica.
+/// Whether `connected_slaves` is higher than the number of `slaveN` lines. That marks the source of an atomic migration on Redis, which
+/// counts the target as a replica without listing it.
 fn sends_to_more_than_replicas(snapshot: &NodeSnapshot) -> bool {
     let listed = snapshot.replication.as_ref().map_or(0, |replication| replication.replicas.len());
     snapshot.unsigned("connected_slaves").is_some_and(|connected| connected > listed as u64)

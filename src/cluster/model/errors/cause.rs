@@ -16,7 +16,8 @@ pub enum ErrorCause {
     ConnectionRefused,
     /// The server reset the connection, or closed it before it replied.
     ConnectionClosed,
-    /// The server closes the connection instead of sending the replies of a poll, and replies to a single PING.
+    /// The server replies to a single PING, but closes the connection instead of sending the larger replies of a poll. A low
+    /// `client-output-buffer-limit` causes that.
     RepliesCutOff,
     /// The connection was neither accepted nor refused before the timeout.
     ConnectTimeout,
@@ -38,7 +39,7 @@ pub enum ErrorCause {
     AuthorityAsCertificate,
     /// The server's certificate is for another name.
     WrongCertificateName,
-    /// The server's certificate has no subject alternative name. One of X.509 version 1 cannot have any.
+    /// The server's certificate has no subject alternative name. A certificate of X.509 version 1 cannot have any.
     CertificateWithoutNames,
     /// No trusted authority has signed the server's certificate.
     UnknownAuthority,
@@ -68,7 +69,7 @@ pub enum ErrorCause {
     OtherProtocol,
     /// A reply does not fit its command.
     UnexpectedReply,
-    /// The kind of the error is all that is known.
+    /// Nothing is known beyond the variant of `QueryError`.
     Other,
     /// The exporter may open no more files, so it has not tried to connect.
     OutOfFiles,
@@ -77,7 +78,7 @@ pub enum ErrorCause {
 }
 
 impl ErrorCause {
-    /// The cause of an error of which only the kind is known.
+    /// Derives the cause from the variant of the error alone.
     pub(crate) fn from_kind(error: &QueryError) -> Self {
         match error {
             QueryError::Resolve { .. } => Self::Unresolved,
@@ -132,7 +133,8 @@ impl ErrorCause {
         matches!(self, Self::HandshakeTimeout | Self::ReplyTimeout)
     }
 
-    /// What replies at an address, if that is not the right port of a cluster node.
+    /// Describes the server at an address if the exporter has reached the wrong kind of server or port, such as a Sentinel or a TLS
+    /// port; `None` for other causes.
     pub fn describe_wrong_server(self) -> Option<&'static str> {
         Some(match self {
             Self::Sentinel => "a Sentinel, not a node of a cluster",

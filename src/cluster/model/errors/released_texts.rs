@@ -1,6 +1,6 @@
-//! The only reader of error texts. It finds the cause of an error that has none: one in a capture of 0.2.0, 0.3.0 or another
-//! recorder, or one that other code passes to a public method. The texts here are those of these versions, and stay as they
-//! are when a message changes. The exporter's own queries never get here.
+//! Derives the cause of an error from its text; no other code does that. It is needed for errors that come without a cause: those in
+//! captures of 0.2.0, 0.3.0 or another recorder, and those that users of the library pass to a public method. The texts here are those
+//! of these versions, and must not follow changes of the messages. The exporter's own queries always have a cause.
 
 use super::{ErrorCause, QueryError};
 
@@ -17,7 +17,8 @@ impl QueryError {
         read_cause(self).is_tls_setup_failure()
     }
 
-    /// What replies at an address, if that is not the right port of a cluster node.
+    /// Describes the server at an address if the exporter has reached the wrong kind of server or port, such as a Sentinel or a TLS
+    /// port; `None` for other errors.
     pub fn describe_wrong_server(&self) -> Option<&'static str> {
         read_cause(self).describe_wrong_server()
     }

@@ -1,4 +1,4 @@
-//! The command of a flush.
+//! Which command has flushed the keys of a node: FLUSHALL or FLUSHDB.
 
 use serde::{Deserialize, Serialize};
 

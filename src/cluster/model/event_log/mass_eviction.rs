@@ -8,23 +8,23 @@ use crate::model::cluster_nodes::NodeId;
 use crate::model::formats::{format_bytes, format_percent};
 use crate::model::replying_node::buffer_kinds::BufferKind;
 
-/// What took the memory of the evicted keys. Sizes are in bytes.
+/// What has caused a mass eviction. Sizes are in bytes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum EvictionCause {
-    /// One kind of buffer, with its largest size; `None` if it was large only between two polls.
+    /// One kind of buffer has grown. `bytes` is its largest size; `None` if it was large only between two polls.
     Buffers { kind: BufferKind, bytes: Option<u64> },
     /// `maxmemory` was below the memory in use. `earlier` is the higher limit before that, if there was one.
     Limit { maxmemory: u64, earlier: Option<u64> },
-    /// Fewer keys take as much memory as before.
+    /// The values have grown: fewer keys take as much memory as before.
     LargerValues,
-    /// The memory was free again at the next poll.
+    /// No cause is visible, because the memory was free again at the next poll.
     #[default]
     Unknown,
 }
 
 impl EvictionCause {
-    /// A sentence without its full stop about a node that has evicted this share of its keys.
+    /// Describes in one sentence, without a full stop, that `node` has evicted this `share` of its keys, and why.
     pub fn describe(self, node: &str, share: f32) -> String {
         let share = format_percent(f64::from(share));
         format!("{share} of the keys evicted by {node}, because {}", self.describe_reason())

@@ -1,5 +1,5 @@
-//! The restart of a server, with what its previous process last showed. A server does not know why its previous process ended, so
-//! these signs make a cause probable and prove none.
+//! The restart of a server, with the last known state of its previous process. A server does not know why its previous process ended,
+//! so that state can only suggest a cause.
 
 use std::sync::Arc;
 
@@ -9,7 +9,7 @@ use crate::model::cluster_nodes::NodeId;
 use crate::model::formats::{format_bytes, format_seconds};
 use crate::model::time::MonotonicTime;
 
-/// What points to the cause of a restart.
+/// An observation that suggests the cause of a restart.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum RestartSign {
@@ -74,14 +74,14 @@ pub struct Restart {
 }
 
 impl Restart {
-    /// Whether the node may have been down at some time from the `first` poll of an outage until the poll that showed its `end`.
+    /// Whether the restart may overlap an outage. `first` is the first poll of the outage, and `end` is the poll that showed its end.
     pub fn overlaps(&self, first: MonotonicTime, end: MonotonicTime) -> bool {
-        // The end of an outage is a sum of rounded times.
+        // Allows 1 ms of error, because the end of an outage is computed from rounded times.
         self.seen_at >= first && end.seconds_since(self.last_seen.at) > 0.001
     }
 
-    /// Describes the sign, as the words after "restarted"; empty without a sign. The words name no cause, because a clean stop can
-    /// follow each sign.
+    /// Describes `sign` in words that follow "restarted", such as " after a fork"; empty without a sign. The words claim no cause,
+    /// because the server may have been stopped cleanly despite the sign.
     pub fn describe_cause(&self) -> &'static str {
         match self.sign {
             Some(RestartSign::MemoryGrew(_)) => " after its memory had grown",
@@ -122,7 +122,7 @@ impl Restart {
         format!(" When last seen{age}, the process used {memory} of memory{sign}.{limit}")
     }
 
-    /// The sentences for the list of events.
+    /// Describes the restart for the list of events.
     pub(crate) fn describe(&self) -> String {
         let id = if self.new_id.is_some() { " with a new id" } else { "" };
         format!("{} restarted{id}{}.{}", self.label, self.describe_cause(), self.describe_memory())

@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-/// A setting that has changed in the same way on some nodes. It is one of those that the exporter queries, and none of them is secret.
+/// A setting that has changed from the same old value to the same new value on some nodes. The values can be shown, because the
+/// exporter queries no secret settings.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SettingEvent {
     pub setting: String,

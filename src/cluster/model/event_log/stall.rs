@@ -9,10 +9,10 @@ use crate::model::command_kinds::format_command;
 use crate::model::formats::{format_seconds, format_short_time};
 use crate::model::time::MonotonicTime;
 
-/// The command that blocks clients without taking time, by its name in INFO commandstats.
+/// The name of CLIENT PAUSE in INFO commandstats. This command blocks clients although its own run time is negligible.
 pub const CLIENT_PAUSE: &str = "client|pause";
 
-/// Ends a sentence about work during which the thread was mostly not on a CPU.
+/// The end of a sentence about a stall during which the server's thread got little CPU time.
 pub const LACK_OF_CPU: &str = "but got little CPU time: a CPU limit, a busy host or swap can cause that";
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -50,7 +50,8 @@ impl StallCause {
     }
 }
 
-/// A stall in a state file. Version 0.7.0 discards a file with a cause that it lacks, so each newer cause has a field of its own.
+/// The form of a stall in a state file. Version 0.7.0 discards a file that has a cause which it does not know. So newer causes are
+/// stored as `Unknown`, with a separate flag each.
 #[derive(Serialize, Deserialize)]
 struct StoredStall {
     node: NodeId,
@@ -106,12 +107,12 @@ pub struct Stall {
     pub after: MonotonicTime,
     /// The stall was over at this time, or earlier.
     pub before: MonotonicTime,
-    /// Whether the thread was mostly not on a CPU. The `cause` is then only what it was doing.
+    /// Whether the server's thread got little CPU time during the stall. If so, `cause` is only what the thread was working on.
     pub lacked_cpu: bool,
 }
 
 impl Stall {
-    /// Seconds by which the polls may show a consequence of a stall later than its end.
+    /// Seconds after the end of a stall within which a poll can still show a consequence of it, such as a failover.
     const MAX_DELAY: f64 = 15.0;
 
     /// Whether the stall can explain what the poll at `seen_at` has shown.

@@ -37,7 +37,7 @@ pub enum EvidenceValue {
 }
 
 impl EvidenceValue {
-    /// Whether this is the value as people read it, or a list or map that contains it.
+    /// Whether the formatted value equals `text`. A list matches if one of its items does, and a map if one of its names does.
     pub fn contains(&self, text: &str) -> bool {
         match self {
             Self::List(values) => values.iter().any(|value| value.contains(text)),

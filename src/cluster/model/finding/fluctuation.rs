@@ -3,15 +3,15 @@
 /// The kind of a value that can cross its limit for a moment in a healthy cluster. It decides how many polls must confirm a finding.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fluctuation {
-    /// A value that needs no confirmation, because clients notice it: errors, which a job or a tool may cause at intervals.
+    /// A rate of errors, which a job or a tool may cause at intervals. It needs no confirmation, because clients notice each error.
     Errors,
-    /// A value that needs no confirmation, because it is the time for which a problem has lasted.
+    /// The time for which a problem has lasted. It needs no confirmation, because it already covers a period.
     Age,
     /// A value of one poll, or of a few seconds.
     Gauge,
     /// A rate over the last minute. One burst keeps it high for that minute.
     MinuteRate,
-    /// A rate over the last minute that has gone on since the previous poll, so it is not the trace of an earlier burst.
+    /// A rate over the last minute that was still high since the previous poll, so it does not come from one earlier burst.
     OngoingRate,
 }
 

@@ -1,4 +1,4 @@
-//! Findings that are one problem for a person. One of them carries the summary and the steps of all.
+//! Groups of findings that are shown as one problem. One finding of a group has the summary and the steps for all of them.
 
 use std::collections::BTreeSet;
 
@@ -13,9 +13,9 @@ pub struct NodeGroup {
     pub is_place: bool,
     /// The zone or host of the nodes, or else their number: `zone b`, `10 of 30 nodes`.
     pub name: String,
-    /// What has happened, in words that stay true: `Loss of zone b`.
+    /// The title of the problem, in words that stay true while it lasts: `Loss of zone b`.
     pub title: String,
-    /// The roles in the steps for nodes that are away together. Without roles, the steps are those of the finding that carries the
-    /// group.
+    /// The values for the placeholders in the steps for nodes that are down together. If this is empty, the group shows the steps of
+    /// the finding that represents it.
     pub roles: Vec<(&'static str, Placeholder)>,
 }

@@ -34,7 +34,8 @@ pub const FAILED_SAVE: &str = "FAILED_SAVE";
 /// The role of nodes that cannot save to disk.
 pub const FAILING: &str = "FAILING";
 
-/// For each node with the role [`RIVAL`], the age of the file of its primary. It follows the name of that primary.
+/// For each node with the role [`RIVAL`], a text with the age of its primary's RDB file. The steps print it after the name of that
+/// primary.
 pub const FILE_AGES: &str = "FILE_AGES";
 
 /// The role of nodes that the steps treat as permanently lost.
@@ -46,7 +47,8 @@ pub const GROWN: &str = "GROWN";
 /// The role of primaries that hold back full syncs.
 pub const HOLDING: &str = "HOLDING";
 
-/// The role of primaries that allow full syncs again without a rejoin of any node.
+/// The role of primaries that hold back full syncs although no replica with keys to save waits for them. The steps allow full syncs
+/// there again.
 pub const IDLE: &str = "IDLE";
 
 /// The role of nodes that the steps bring back into the cluster.
@@ -61,17 +63,20 @@ pub const LOSER: &str = "LOSER";
 /// The role of nodes that have lost most of their keys. They are never saved, because their old file may still have the keys.
 pub const LOST_KEYS: &str = "LOST_KEYS";
 
-/// The role of nodes that may have missed a flush, or the loss of slots. No hold prevents that they delete their keys when they return.
+/// The role of nodes that may have missed a flush, or the loss of slots. They delete their keys when they return, even if their primary
+/// holds back full syncs.
 pub const MISSED_DELETION: &str = "MISSED_DELETION";
 
-/// The role of former primaries that are down, and whose slots may be in several shards now. Such a node deletes the keys of the slots
-/// of which it learns first, and then copies the owner of the others. So no hold protects it.
+/// The role of former primaries that are down, and whose slots may be spread over several shards now. On its return, such a node
+/// deletes the keys of the first slots that it learns it has lost, and then replicates the owner of the other slots. So holding back
+/// full syncs does not protect its keys.
 pub const MISSED_SLOT_MOVE: &str = "MISSED_SLOT_MOVE";
 
 /// The role of the node that a finding is about, by default the first of its subject.
 pub const NODE: &str = "NODE";
 
-/// The role of saved nodes for whose keys the list has a decision of its own.
+/// The role of nodes whose keys are saved, but left out of the general restore step, because the finding has its own step for these
+/// keys.
 pub const NOT_RESTORED: &str = "NOT_RESTORED";
 
 /// The role of a fragmented node on which active defragmentation is turned off.
@@ -83,13 +88,14 @@ pub const OUTSIDE: &str = "OUTSIDE";
 /// The role of the primaries that own the slots of a finding, or have owned them.
 pub const OWNER: &str = "OWNER";
 
-/// The word for the new pod of a node, which is not in the cluster yet.
+/// The name of the new pod of a node. The server in that pod is not in the cluster yet.
 pub const POD: &str = "POD";
 
 /// The role of stopped primaries that stay stopped until a later poll shows whether their silent replica still runs.
 pub const POSTPONED: &str = "POSTPONED";
 
-/// The role of those nodes with the role [`RIVAL`] that serve their shard, unless a person chooses the file of their primary.
+/// The role of those nodes with the role [`RIVAL`] that the steps promote, unless a person decides that the RDB file of their primary
+/// is newer.
 pub const PREFERRED: &str = "PREFERRED";
 
 /// The role of the primaries that the steps name, such as the primary of a replica.
@@ -107,22 +113,23 @@ pub const RENEWED: &str = "RENEWED";
 /// The role of the replicas that the steps name, such as a failover candidate.
 pub const REPLICA: &str = "REPLICA";
 
-/// The role of nodes whose keys a rejoin saves before a full sync deletes them.
+/// The role of returning nodes whose keys the steps save before a full sync deletes them.
 pub const RESCUED: &str = "RESCUED";
 
-/// For each node with the role [`CRASHING`], its recent restarts. They follow the name of the node.
+/// For each node with the role [`CRASHING`], a text about its recent restarts. The steps print it after the name of the node.
 pub const RESTARTS: &str = "RESTARTS";
 
 /// The role of replicas whose copy may be newer or older than the RDB file of their stopped primary.
 pub const RIVAL: &str = "RIVAL";
 
-/// For each node with the role [`RIVAL`], the age of its copy. It follows the name of the node.
+/// For each node with the role [`RIVAL`], a text with the age of its copy of the keys. The steps print it after the name of the node.
 pub const RIVAL_AGES: &str = "RIVAL_AGES";
 
 /// The role of nodes whose server runs or, in a finding about fragmentation, whose active defragmentation runs.
 pub const RUNNING: &str = "RUNNING";
 
-/// The role of those nodes with the role [`UNSAVED`] for which there is no evidence, because the exporter has seen too little.
+/// The role of those nodes with the role [`UNSAVED`] that are saved only as a precaution: the exporter has seen too little to know
+/// whether they have the last copy of any keys.
 pub const SAVED_IN_DOUBT: &str = "SAVED_IN_DOUBT";
 
 /// The role of the servers through which a command of the exporter finds the cluster.
@@ -134,7 +141,8 @@ pub const SILENT: &str = "SILENT";
 /// The role of nodes from which something is copied or moved.
 pub const SOURCE: &str = "SOURCE";
 
-/// For each node with the role [`UNSAVED`], the figures by which a person decides on its restore. They follow the name of the node.
+/// For each node with the role [`UNSAVED`], a text with the figures that help a person decide whether to restore its keys. The steps
+/// print it after the name of the node.
 pub const STAKES: &str = "STAKES";
 
 /// The role of stopped replicas whose stopped primary starts first.
@@ -176,7 +184,7 @@ pub const WAITING: &str = "WAITING";
 /// The role of the primary that keeps the disputed slots when a split brain ends.
 pub const WINNER: &str = "WINNER";
 
-/// The role of the nodes of a guarded shard that are known not to have its last copy.
+/// In a shard whose keys may exist in one place only, the role of the nodes that are known not to have that last copy.
 pub const WITHOUT_COPY: &str = "WITHOUT_COPY";
 
 /// The role of a failed node that seems to be blocked by its own work.

@@ -52,7 +52,8 @@ pub struct InfoLayout {
 
 #[derive(Clone, Copy)]
 pub(super) struct Key {
-    /// Start of the piece before the value: end of the previous line, headings, key and colon.
+    /// Position in `InfoLayout::text` where the piece before this key's value starts. The piece has the end of the previous line, any
+    /// headings, the key and the colon.
     piece: u32,
     key: u32,
     colon: u32,
@@ -149,8 +150,8 @@ impl InfoLayout {
     }
 }
 
-/// Copies `text` up to the end of its first line, and returns the number of bytes. Most values are a few bytes long. So they are searched
-/// and copied a word at a time, which is faster than two calls.
+/// Appends `text` up to the end of its first line to `values`, and returns the number of bytes copied. Most values are a few bytes
+/// long. So they are searched and copied eight bytes at a time, which is faster than calling memchr and then memcpy.
 fn copy_value(text: &[u8], values: &mut Vec<u8>) -> usize {
     let start = values.len();
     let (words, rest) = text.as_chunks::<WORD>();

@@ -60,7 +60,8 @@ impl NodeSnapshot {
         Some(self.server_time(exporter_clock).seconds_since(self.last_saved_at()?))
     }
 
-    /// Whether this process has written an RDB file. Both times are whole seconds.
+    /// Whether the server has written an RDB file since its start. Besides `rdb_saves`, a last save more than 2 seconds after the start
+    /// proves that. The margin is needed because both times are whole seconds.
     #[doc(hidden)]
     pub fn has_saved_since_start(&self, exporter_clock: WallClock) -> bool {
         let times = self.seconds_since_save(exporter_clock).zip(self.uptime_seconds());

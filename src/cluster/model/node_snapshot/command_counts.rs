@@ -24,7 +24,7 @@ pub enum CallField {
     Failed,
 }
 
-/// The counters of one command. Those of a command without a line are 0.
+/// The counters of one command. They are all 0 for a command that INFO commandstats does not list.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct CallCounts([u64; 4]);
 
@@ -34,7 +34,7 @@ impl CallCounts {
         Self::parse_without_errors(line.as_bytes()).unwrap_or_else(|| Self::parse_fields(line))
     }
 
-    /// Parses the usual line of a command that has never failed, with less than half the work of any other line.
+    /// Fast path for the line of a command that has never failed, which takes less than half the work; `None` for any other line.
     fn parse_without_errors(line: &[u8]) -> Option<Self> {
         let line = line.strip_suffix(b",rejected_calls=0,failed_calls=0")?;
         let (calls, rest) = split_off_number(line.strip_prefix(b"calls=")?)?;
@@ -90,8 +90,8 @@ fn split_off_number(text: &[u8]) -> Option<(u64, &[u8])> {
     None
 }
 
-/// The calls and the time of a command without errors, in a quarter of the memory of the full counters. Only the numbers of the
-/// busiest commands do not fit.
+/// The compact form of `CallCounts` for a command without errors: its calls and microseconds as 32-bit numbers, in a quarter of the
+/// memory. Only the counters of the busiest commands are too large for it.
 #[derive(Clone, Copy, Debug, Default)]
 struct ShortCounts([u32; 2]);
 
@@ -116,7 +116,7 @@ pub struct CommandCounts {
     full: Box<[(usize, CallCounts)]>,
 }
 
-/// The commands in a reply. Later replies share it until the node has run a new command.
+/// The names of the commands in a reply to INFO commandstats. Later replies share this list until the node has run a new command.
 #[derive(Debug)]
 struct CommandList {
     layout: Arc<InfoLayout>,

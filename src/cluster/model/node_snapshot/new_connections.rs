@@ -31,16 +31,17 @@ impl NodeSnapshot {
 /// The result of the newest probe of a node: a new connection with TLS handshake, login and PING.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub enum ConnectionProbe {
-    /// Recorded replies have no probes.
+    /// No probe result is known, as in recorded replies.
     #[default]
     NotRecorded,
     /// The configuration turns probes off.
     Off,
     /// The node did not reply to INFO, and is not probed. If the connection was lost, polls open new ones themselves.
     NoReply,
-    /// The node took the connection. The duration is `None` if it was the connection of a poll, which replaces the first probe.
+    /// The node accepted the connection, in this time. The time is `None` if the first probe was skipped because a poll had just opened
+    /// a connection.
     Succeeded(Option<Duration>),
-    /// The node did not take the connection.
+    /// The node did not accept the connection.
     Failed {
         /// Why the probe failed.
         error: QueryError,

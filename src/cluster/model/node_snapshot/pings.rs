@@ -2,22 +2,23 @@
 
 use crate::model::time::MonotonicTime;
 
-/// Seconds from which a wait is a stall, unless `node_response_seconds` is lower.
+/// The shortest wait for a reply that counts as a stall, in seconds. A lower `node_response_seconds` replaces it.
 pub const SHORTEST_STALL: f64 = 0.25;
 
 #[derive(Clone, Debug, Default)]
 pub struct Pings {
     /// The number of PINGs since the first connection.
     pub sent: u64,
-    /// The PINGs and queries since the previous poll that have waited for TCP to repeat a packet, while another connection was served.
+    /// Number of PINGs and queries since the previous poll that were delayed by a lost packet. They are recognised because the node
+    /// served another connection while they waited.
     pub lost: u64,
     /// The waits for late replies that have ended since the previous poll, oldest first. Those for the reply of a poll are included.
     pub waits: Vec<Wait>,
 }
 
 impl Pings {
-    /// Whether the node has served another connection while the query that was sent at this time waited, and has not stalled after
-    /// that.
+    /// Whether the query sent at `queried_at` was delayed by the network and not by the node: the node served another connection while
+    /// the query waited, and did not stall afterwards.
     pub fn was_overtaken(&self, queried_at: MonotonicTime) -> bool {
         self.find_wait(queried_at).is_some_and(|wait| !wait.scope.has_common_end())
             && self.waits.iter().any(|wait| wait.end >= queried_at && wait.scope == Scope::OneConnection)
@@ -29,10 +30,10 @@ impl Pings {
     }
 }
 
-/// A time in which the exporter ran, and a node did not reply.
+/// A period in which the exporter waited for a node's reply, and was not paused itself.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Wait {
-    /// The last reply before the wait. A stall can have begun from then on.
+    /// Time of the last reply before the wait. It is the earliest time at which a stall can have begun.
     pub replied_at: MonotonicTime,
     pub start: MonotonicTime,
     pub end: MonotonicTime,
@@ -45,7 +46,8 @@ impl Wait {
     }
 }
 
-/// What PINGs on further connections show about a wait. A stall holds up all connections until the same instant.
+/// Whether a wait has affected one connection or the whole node. To find that out, the exporter sends further PINGs on other
+/// connections: a stall holds up all connections until the same instant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Scope {
     /// The further PINGs were not sent, or have failed.

@@ -8,7 +8,8 @@ use std::sync::Arc;
 use super::Settings;
 use crate::model::info::Info;
 
-/// Settings, and a copy of them in the form of INFO. The copies of all nodes share their names.
+/// The settings of a node, and a copy of them as an `Info`, which finds a name by its hash. The copies of different nodes share the
+/// memory for the names.
 #[derive(Debug)]
 pub struct SettingIndex {
     pub(crate) settings: Arc<Settings>,

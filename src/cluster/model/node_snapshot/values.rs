@@ -77,8 +77,8 @@ impl NodeSnapshot {
         self.info.as_ref().ok()?.commands
     }
 
-    /// Keeps only the keys of `command_stats`. The exporter reads its numbers from `command_counts`, which needs a quarter of the
-    /// memory.
+    /// Saves memory by dropping the values of `command_stats` and keeping only its keys. The exporter reads the numbers from
+    /// `command_counts`, which needs a quarter of the memory.
     #[doc(hidden)]
     pub fn drop_command_texts(&mut self) {
         let is_new = self.command_stats_at == Some(self.queried_at);
@@ -113,7 +113,7 @@ impl NodeSnapshot {
         }))
     }
 
-    /// Number of keys in those of these slots that were counted in this poll; `None` if none was.
+    /// Adds up this poll's key counts for these slots. Slots that were not counted are left out; `None` if none was counted.
     pub fn count_keys_in(&self, slots: &SlotSet) -> Option<u64> {
         let counted = self.slot_key_counts.iter().filter(|(slot, _)| slots.contains(*slot));
         counted.map(|(_, keys)| *keys).reduce(u64::saturating_add)
@@ -210,8 +210,8 @@ impl NodeSnapshot {
         }
     }
 
-    /// A counter that grows with each write, and falls when a save ends. The replication offset would not do: it grows during a
-    /// pause, and stands still without replicas.
+    /// INFO `rdb_changes_since_last_save`, which grows with each write and falls when a save ends. It shows writes better than the
+    /// replication offset, which also grows during a pause, and stands still without replicas.
     #[doc(hidden)]
     pub fn count_changes(&self) -> Option<u64> {
         self.unsigned("rdb_changes_since_last_save")

@@ -1,5 +1,5 @@
-//! The methods that read a finished command line, or write parts of a shell program. The steps say which command they send, and
-//! each of their commands is one program.
+//! Methods that parse a complete command line, or write fragments of shell scripts. They exist only for users of released versions of
+//! the library.
 
 use itertools::Itertools;
 
@@ -25,8 +25,8 @@ impl ServiceFacts {
         self.refuses_command(&strip_client(command))
     }
 
-    /// Replaces the commands that the servers refuse by those of the provider, each with a comment that explains it. What
-    /// nothing replaces is left out.
+    /// Replaces each command that the servers refuse by the provider's command, with a comment that explains it. A refused command
+    /// without a replacement is dropped.
     pub fn replace_refused(&self, commands: Vec<String>) -> Vec<String> {
         if self.service.refused_commands.is_empty() && self.absent_commands.is_empty() {
             return commands;
@@ -54,8 +54,9 @@ impl ServiceFacts {
     }
 }
 
-/// Removes `redis-cli` with its options for the connection, and the comment at the end. Of a pipeline, the last command of
-/// `redis-cli` is left, or if it reads commands from its input, the first words of these.
+/// Extracts the server command from a command line, by removing `redis-cli`, its connection options and a trailing comment. In a shell
+/// pipeline, the last call of `redis-cli` counts. If that call reads commands from its input, the result is the first command of
+/// `ACTIONS` that occurs in the line.
 fn strip_client(line: &str) -> String {
     const WITH_VALUE: [&str; 9] = ["-h", "-p", "-s", "-n", "--user", "--cacert", "--cert", "--key", "--sni"];
     let line = line.split("  # ").next().unwrap_or_default();

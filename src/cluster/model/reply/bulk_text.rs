@@ -12,14 +12,15 @@ const MAX_RESERVED: usize = 64 << 10;
 /// Finds the lines with counts of errors.
 static ERROR_LINE: LazyLock<Finder<'_>> = LazyLock::new(|| Finder::new("errorstat_"));
 
-/// A text that is arriving.
+/// A bulk string that has not been received completely yet.
 ///
-/// INFO has a line for each error code, which is the first word of an error. Scripts may put any value there, and servers up
-/// to 7.2 then send millions of these lines. They are added up as they arrive, in a line with the code `other`.
+/// INFO has a line for each error code, which is the first word of an error. Scripts can return any word as a code, and servers up to
+/// 7.2 can then send millions of these lines. So the lines of such codes are added up as they arrive, into one line with the code
+/// `other`.
 pub(super) struct BulkText {
     text: Vec<u8>,
     missing: usize,
-    /// Where the last line begins in `text`; `None` if the text cannot be INFO, so that no line is dropped.
+    /// Where the last line begins in `text`. `None` if the text cannot be INFO, in which case no line is dropped.
     line_start: Option<usize>,
     /// Sum of the dropped counts.
     other_errors: u64,

@@ -7,7 +7,8 @@ use super::Reply;
 use super::bulk_text::BulkText;
 use crate::model::info::parse_digits;
 
-/// Longest text that is read, in bytes. Most of such an INFO is not kept: see [`BulkText`].
+/// Maximum length of a bulk string, in bytes. An INFO reply of that size takes far less memory, because [`BulkText`] drops most of its
+/// lines.
 const MAX_TEXT_BYTES: usize = 256 << 20;
 
 /// Longest status or error, in bytes.

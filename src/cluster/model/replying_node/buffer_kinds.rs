@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-/// Memory of a node that is no data. The kinds do not overlap.
+/// A kind of memory that a node uses for something other than keys. The kinds do not overlap.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum BufferKind {
@@ -23,7 +23,7 @@ impl BufferKind {
     pub const ALL: [Self; 6] =
         [Self::Clients, Self::Backlog, Self::ClusterBus, Self::Scripts, Self::Replicas, Self::Aof];
 
-    /// The kinds that servers compare with `maxmemory`. The others only fill the host.
+    /// The kinds that count towards `maxmemory`. The other kinds only use up the memory of the host.
     pub const IN_MAXMEMORY: [Self; 4] = [Self::Clients, Self::Backlog, Self::ClusterBus, Self::Scripts];
 
     /// The field of INFO with the size of this kind of buffer. `mem_total_replication_buffers` is the sum of backlog and replicas.

@@ -5,7 +5,7 @@ use super::Node;
 pub struct Connections {
     /// The connections that count towards the limit.
     pub in_use: u64,
-    /// `maxclients` without the reserved ones.
+    /// `maxclients` minus `maxclients-reserved`.
     pub limit: u64,
     pub maxclients: u64,
     pub reserved: Option<u64>,

@@ -52,7 +52,8 @@ impl<'a> Node<'a> {
 
         let ranges = self.size_ranges();
         let mut in_big_ranges = BigKeys { keys: 0, bytes: 0, are_all: false };
-        // The memory that strings cannot take belongs to the keys of other types, whose sizes servers rarely record.
+        // Servers rarely record the sizes of keys that are not strings. So these are estimated: all data, minus the most that the
+        // strings can take.
         let mut no_strings = BigKeys { keys, bytes: data, are_all: true };
         for range in &ranges {
             if range.from >= BIG_RANGE {
@@ -68,7 +69,8 @@ impl<'a> Node<'a> {
             }
         }
 
-        // The sizes of a range are up to twice its lower end.
+        // Each candidate must be at least `1 / divisor` of the data. A quarter is enough for the big ranges, because they are counted
+        // at their lower ends, and the real sizes can be twice that.
         let candidates =
             [(in_big_ranges, 4), (no_strings, 2), (BigKeys { keys, bytes: data, are_all: true }, 1)];
         for (big, divisor) in candidates {

@@ -21,9 +21,8 @@ impl Node<'_> {
         Some(self.counted_memory()? as f64 / self.maxmemory()? as f64)
     }
 
-    /// Returns the memory of the engines that run scripts, and the part of it that `used_memory` does not contain, both in bytes.
-    /// That part is outside of what the server allocated itself. It is all of the memory on Valkey and before Redis 7.4, and 0 on
-    /// later versions of Redis.
+    /// Returns the memory of the script engines, and the part of it that is not included in `used_memory`, both in bytes. On Valkey and
+    /// before Redis 7.4, the engines allocate on their own, so that part is all of their memory. On later versions of Redis it is 0.
     pub fn script_engine_memory(&self) -> (u64, u64) {
         let engines = self.unsigned("used_memory_vm_total").unwrap_or_else(|| self.amount("used_memory_lua"));
         let unknown = self.amount("allocator_allocated").saturating_sub(self.amount("used_memory"));
@@ -33,7 +32,7 @@ impl Node<'_> {
 
     /// Bytes of one kind of buffer.
     pub fn measure_buffer(&self, kind: BufferKind) -> u64 {
-        // Valkey 9 counts a value for each reply that refers to it, although it keeps no copy.
+        // Capped at `used_memory`, because Valkey 9 counts a value once for each reply that refers to it, although it keeps no copies.
         self.amount(kind.field()).min(self.unsigned("used_memory").unwrap_or(u64::MAX))
     }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::Node;
 use crate::model::info::sub_value;
 
-/// Parts of servers that INFO lists as modules: of Valkey 9.1 and of Redis 8.
+/// Built-in components that INFO lists as modules: `lua` in Valkey 9.1, and `vectorset` in Redis 8.
 pub const BUILT_IN_MODULES: [&str; 2] = ["lua", "vectorset"];
 
 impl<'a> Node<'a> {

@@ -14,8 +14,8 @@ pub struct ReplicaBufferLimits {
 impl Node<'_> {
     /// The limits of `client-output-buffer-limit` for replicas, as the server applies them. `None` if they are not known.
     ///
-    /// Redis 6.2 closes the connection at a limit below the size of the backlog. Since 7.0 replicas share the memory of the
-    /// backlog, and its size counts instead of a smaller hard limit; since Valkey 9.1 also instead of a smaller soft limit.
+    /// Redis 6.2 applies a limit even if it is smaller than the backlog. Since 7.0, replicas share the memory of the backlog, so a
+    /// smaller hard limit is raised to the size of the backlog. Since Valkey 9.1, a smaller soft limit is raised, too.
     pub fn replica_buffer_limits(&self) -> Option<ReplicaBufferLimits> {
         let words = self.setting("client-output-buffer-limit")?.split_ascii_whitespace();
         let mut class = words.skip_while(|word| !matches!(*word, "slave" | "replica"));
@@ -34,8 +34,8 @@ impl Node<'_> {
         Some(self.unsigned(field).map_or(limit, |_| limit.max(self.amount("repl_backlog_size"))))
     }
 
-    /// Whether the node, as a primary, can send the writes during a full sync over a second connection. Redis and Valkey both
-    /// do so only in a sync without a file.
+    /// Whether the node, as a primary, can send new writes over a second connection during a full sync. Redis and Valkey both do so
+    /// only in a diskless sync.
     pub fn offers_second_sync_channel(&self) -> bool {
         self.has_second_sync_channel() && self.setting("repl-diskless-sync") == Some("yes")
     }

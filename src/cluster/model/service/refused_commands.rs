@@ -1,5 +1,5 @@
-//! Commands that services refuse although Redis has them, from their documentation: groups that several services refuse, and
-//! what only one of them does.
+//! The Redis commands that each managed service refuses, according to its documentation. Commands that several services refuse are in
+//! shared groups.
 
 /// Changes of roles and slots.
 const ROLES_AND_SLOTS: &[&str] = &[
@@ -21,7 +21,7 @@ const PROCESS: &[&str] = &["BGREWRITEAOF", "BGSAVE", "DEBUG", "REPLICAOF", "SAVE
 
 const USERS: &[&str] = &["ACL DELUSER", "ACL LOAD", "ACL SAVE", "ACL SETUSER"];
 
-/// Details of slots and bus links, for which these servers have no subcommand.
+/// Commands that Redis Enterprise and Dragonfly lack: those for details of slots and bus links, and `CONFIG REWRITE`.
 const SLOT_DETAILS: &[&str] =
     &["CLUSTER COUNTKEYSINSLOT", "CLUSTER GETKEYSINSLOT", "CLUSTER LINKS", "CONFIG REWRITE"];
 

@@ -8,7 +8,8 @@ pub(crate) struct ActionRow {
     /// Value of the label `action`.
     pub(crate) name: &'static str,
     pub(crate) instruction: fn(&Service) -> Instruction,
-    /// First words of its commands, or of the arguments of `redis-cli`. Of several that fit, the longest applies.
+    /// The first words of the commands that belong to this action, or of the arguments of `redis-cli`. If a command matches several
+    /// actions, the longest match applies.
     pub(crate) commands: &'static [&'static str],
 }
 
@@ -56,7 +57,7 @@ pub(crate) static ACTIONS: [ActionRow; 6] = [
 /// What to do instead of a command.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Replacement {
-    /// A sentence.
+    /// The instruction as a sentence.
     pub text: &'static str,
     /// A command line of the provider, with what is known filled in.
     pub shell_command: Option<String>,
@@ -84,7 +85,8 @@ impl ServiceFacts {
         self.refuses(command) || (changes_cluster && self.refuses("CLUSTER SETSLOT"))
     }
 
-    /// Whether the service has its own ways for what it refuses. Otherwise a missing command was renamed or removed.
+    /// Whether the service is known to refuse commands, and so has its own ways to do these things. On self-hosted servers, a missing
+    /// command was renamed or removed instead.
     #[doc(hidden)]
     pub fn has_provider(&self) -> bool {
         !self.service.refused_commands.is_empty()
@@ -114,7 +116,7 @@ pub(crate) fn find_row(command: &str) -> Option<(&'static str, &'static ActionRo
     rows.filter(|(words, _)| is_start(*words)).max_by_key(|(words, _)| words.len())
 }
 
-/// Replaces the names in a provider's command line by what a command contains.
+/// Fills the placeholders in a provider's command line, such as `SETTING` and `VALUE`, with the arguments of the refused `command`.
 fn fill_in(line: &str, command: &str) -> String {
     let arguments = command.splitn(4, ' ').collect::<Vec<_>>();
     match arguments.as_slice() {

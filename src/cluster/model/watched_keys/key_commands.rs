@@ -20,7 +20,7 @@ pub enum KeyCommand {
     OverdueJobs,
     /// Lets the target of a migration run the next command.
     Asking,
-    /// Keeps the reads of a connection from making a key look used.
+    /// `CLIENT NO-TOUCH`, so that the exporter's reads do not change the LRU or LFU data of a key.
     NoTouch,
 }
 
