@@ -23,7 +23,7 @@ pub enum BusCounter {
     ClosedLinks,
 }
 
-/// The line of each [`BusCounter`]. Servers leave out a line while it is 0.
+/// The CLUSTER INFO field of each [`BusCounter`]. Servers leave out a field while it is 0.
 const LINES: [&str; 11] = [
     "cluster_stats_messages_ping_sent",
     "cluster_stats_messages_ping_received",
@@ -49,7 +49,7 @@ pub(super) struct BusCounts {
 impl BusCounts {
     pub(super) fn from_snapshot(snapshot: &NodeSnapshot) -> Option<Self> {
         let lines = &snapshot.cluster_info.as_ref().ok()?.lines;
-        // Without a backlog, the offset does not grow.
+        // The replication offset shows the written bytes only if there is a backlog, because it does not grow without one.
         let has_stream =
             snapshot.text("role") == Some("master") && snapshot.unsigned("repl_backlog_active") == Some(1);
         let written = if has_stream { snapshot.unsigned("master_repl_offset") } else { None };
@@ -89,9 +89,9 @@ impl BusRates {
         self.lines[counter as usize]
     }
 
-    /// Estimates a lower limit of the bytes per second that clients publish: the input that neither writes nor `other_commands` (per
-    /// second) explain. Only large messages show in the estimate. For example, 100 other commands explain 1 MB, so of 5 MB without writes,
-    /// 4 MB count as published.
+    /// Estimates how many bytes per second clients publish at least. That is the input from clients minus the writes, minus 10 kB for each
+    /// of the `other_commands` per second, so only large messages show. For example, with 5 MB/s of input, no writes and 100 other commands
+    /// per second, 4 MB/s count as published.
     pub fn estimate_published_input(&self, other_commands: f64) -> f64 {
         self.unwritten_input.map_or(0.0, |input| (input - other_commands * MAX_REQUEST_BYTES).max(0.0))
     }

@@ -34,7 +34,8 @@ pub use late_pings::LatePing;
 /// The fewest bytes in send buffers that count as a queue.
 const MIN_QUEUE_BYTES: u64 = 1_000_000;
 
-/// The most memory of the two idle links to one peer, in bytes. Redis 7.0 keeps room for a gossip message in each of them.
+/// The most memory that the two bus links to one peer take while idle, in bytes. Redis 7.0 keeps a buffer for a gossip message in each
+/// link.
 const IDLE_BYTES_PER_PEER: u64 = 32_000;
 
 /// What the polls show about the send buffers of one node.
@@ -46,7 +47,7 @@ pub struct BusQueue {
     pub growth: Option<f64>,
     /// The latest late ping, if pings have been late for some time.
     pub late_ping: Option<LatePing>,
-    /// The links that the node has closed at their limit; `None` unless it has just closed one or keeps closing them.
+    /// The links that the node has closed at `cluster-link-sendbuf-limit`; `None` unless it has just closed one or keeps closing them.
     pub closed_links: Option<ClosedLinks>,
     /// Whether the messages may wait for a peer that is frozen or cut off.
     pub is_for_absent_peer: bool,
@@ -128,7 +129,7 @@ impl QueueSigns {
             self.closings.add(closed, now);
         }
 
-        // Without messages of applications, a late ping shows a broken link and not a full one.
+        // A late ping counts only if the node has a queue or sends published messages. Otherwise the link is broken, not full.
         let late_ping = LatePing::find(view, node.member);
         let has_messages = has_queue || rates.bus.get(BusCounter::Publishes) > 0.0;
         let counted_ping = if has_messages { late_ping } else { None };

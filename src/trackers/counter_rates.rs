@@ -23,7 +23,7 @@ const TOPOLOGY_MESSAGES: [&str; 4] = [
     "cluster_stats_messages_update_sent",
 ];
 
-/// The counters in one reply. The struct has two arrays, because an `Option` for each counter would nearly double the memory.
+/// The counters in one reply. `is_reported` is a separate array, because an `Option` for each counter would nearly double the memory.
 #[derive(Clone, Copy, Debug)]
 struct Counts {
     values: [u64; Counter::ALL.len()],
@@ -160,13 +160,13 @@ impl Counter {
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct CounterRates {
     rates: [Option<f64>; Counter::ALL.len()],
-    /// The rates of the bus counters. These rates are 0 while the rate of bus messages is unknown.
+    /// The rates of the cluster bus counters. They are all 0 while the rate of `GossipMessages` is unknown.
     #[doc(hidden)]
     pub bus: BusRates,
 }
 
 impl CounterRates {
-    /// Calls `rate` for each counter.
+    /// Creates the rates by calling `rate` for each counter.
     pub fn from_fn(rate: impl Fn(Counter) -> Option<f64>) -> Self {
         Self { rates: Counter::ALL.map(rate), bus: BusRates::default() }
     }
@@ -176,7 +176,8 @@ impl CounterRates {
         self.rates[counter as usize]
     }
 
-    /// Whether the node closes connections for their buffers. A server counts no error for the requests that are lost with them.
+    /// Whether the node closes client connections because their buffers are too large. The requests on these connections are lost, and no
+    /// error counter shows them.
     pub(crate) fn closes_clients(&self) -> bool {
         let is_growing = |counter| self.get(counter).is_some_and(|rate| rate > 0.0);
         is_growing(Counter::EvictedClients) || is_growing(Counter::BufferDisconnections)

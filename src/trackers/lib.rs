@@ -168,8 +168,8 @@ pub struct Trackers {
 }
 
 impl Trackers {
-    /// Adds the view of a new poll, and returns what the checks need to know of all earlier ones. Each tracker gets the results
-    /// of other trackers as arguments, so the compiler checks their order.
+    /// Adds the view of a new poll to all trackers, and returns what the checks need to know about this and earlier polls. A tracker that
+    /// needs the result of another one takes it as an argument, so the compiler enforces their order.
     pub fn update(
         &mut self,
         view: &ClusterView,
@@ -386,7 +386,7 @@ impl Trackers {
         self.load.add_slow_log(node, log);
     }
 
-    /// Takes the events that are no changes of the topology.
+    /// Takes the new events of all trackers, except for changes of the topology.
     pub fn take_events(&mut self) -> Vec<Event> {
         let queues = [
             &mut self.settings.events,

@@ -1,5 +1,5 @@
-//! The slot with most keys on each node, the work of active defragmentation, memory that eviction does not hold back, and the hit rate
-//! and mass evictions of each shard.
+//! Tracks the slot with most keys on each node, the work of active defragmentation, resident memory that grows despite `maxmemory`, and the
+//! hit rate and mass evictions of each shard.
 //!
 //! Checks may read `FullestSlot`, `Defragmentation`, `ResidentGrowth` and `HitRate`.
 

@@ -1,19 +1,19 @@
-//! Keeps the last known state of each node, and when it was seen. A node that does not reply keeps its state. So the checks can
-//! explain why a node has fallen silent, and what it loses when it changes its role or returns.
+//! Keeps the last known state of each node, and when it was seen. A node that does not reply keeps its state. So the checks can explain
+//! why a node has fallen silent, and what it loses when it changes its role or returns. The state of a node includes:
 //!
 //! - What it was doing before it fell silent.
 //! - Which writes it has accepted as a primary. Reported by `data_lost` if its successor or its snapshot lacks them.
 //! - Whether its replication link is unstable, and whether it lacked most keys of its primary. It is no failover candidate then.
 //! - How its full sync is going. Reported by `replica_link_down`.
-//! - By which address it calls itself. Reported by `address_lost`.
-//! - `cluster_state:fail`, which nodes report for some seconds after each start. Reported by `commands_refused`.
-//! - A failed RDB save, whose time servers do not report. Reported by `persistence_failing`.
-//! - What a node saves to disk: starting a failed primary that saved nothing deletes the keys of its replicas.
-//! - How old its RDB file and the keys of a replica are: the steps for a stopped primary compare them.
-//! - The settings that steps change for a while: a later step sets them back, and `config_drift` reports those that stay.
-//! - Which replicas have the last writes of a primary: otherwise it is rescued before it rejoins.
-//! - Whether the directions to a node could be followed. Reported by `hostname_unresolved`.
-//! - Its availability zone, which names the nodes that have failed together.
+//! - Which address it reports for itself. Reported by `address_lost`.
+//! - Since when it reports `cluster_state:fail`, as nodes do for some seconds after each start. Reported by `commands_refused`.
+//! - When an RDB save failed, because servers do not report that time. Reported by `persistence_failing`.
+//! - What it saves to disk, because starting a failed primary that saved nothing deletes the keys of its replicas.
+//! - How old its RDB file or, on a replica, its keys are. The repair steps for a stopped primary compare the two.
+//! - The settings that repair steps change temporarily. A later step sets them back, and `config_drift` reports those that stay.
+//! - Which replicas have its last writes. If none has, the repair steps save its keys before it rejoins.
+//! - Whether clients were ever redirected to it by an IP address or a name that resolves. Reported by `hostname_unresolved`.
+//! - Its availability zone, so that a finding can name the zone of nodes that have failed together.
 //! - Whether its memory has grown suddenly. Reported by `memory_exhaustion`.
 
 mod memory_growth;
@@ -49,7 +49,8 @@ use work::LastWork;
 pub use work::Work;
 pub(super) use work::WorkFacts;
 
-/// Seconds after an outage in which a changed setting may have been changed during it. Settings are read once a minute.
+/// A change of a setting that is seen up to this many seconds after an outage counts as made during the outage, because settings are read
+/// only once a minute.
 const MAX_READING_DELAY: f64 = 120.0;
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -61,7 +62,7 @@ pub(super) struct NodeStateTracker {
 struct NodeState {
     #[serde(skip)]
     state_failure: Option<StateFailure>,
-    /// Whether a poll of this process has shown the node's `cluster_state`.
+    /// Whether the node has reported its `cluster_state` since the exporter started.
     #[serde(skip)]
     has_reported_state: bool,
     last_save: LastSave,
@@ -123,12 +124,12 @@ enum LastSave {
 struct Setting {
     value: String,
     change: Option<ChangedSetting>,
-    /// The last poll with an outage for which steps change this setting.
+    /// The last poll that showed an outage whose repair steps change this setting.
     #[serde(skip)]
     needed_at: Option<MonotonicTime>,
 }
 
-/// The states after a poll, by kind.
+/// The states of all nodes after a poll, with one map or set for each kind of state.
 #[derive(Clone, Debug, Default)]
 pub struct NodeStates {
     pub(super) state_failures: BTreeMap<NodeId, StateFailure>,
@@ -136,11 +137,11 @@ pub struct NodeStates {
     pub(super) persistence: BTreeMap<NodeId, Persistence>,
     /// The last poll that showed what a member saves to disk.
     pub persistence_seen_at: BTreeMap<NodeId, MonotonicTime>,
-    /// The first poll in which the directions to a member could be followed.
+    /// For each member, the first poll in which clients were redirected to it by an IP address, or by a host name that resolves.
     pub directions_followed_at: BTreeMap<NodeId, MonotonicTime>,
     /// Whether a replica has the last writes of each primary that does not reply, as far as polls have shown that.
     pub replicated: BTreeMap<NodeId, Replicated>,
-    /// The times of the copies of the nodes that do not reply, and of their replicas.
+    /// How old the RDB file and, on a replica, the keys are, for the nodes that do not reply and for their replicas.
     pub copy_times: BTreeMap<NodeId, CopyTimes>,
     /// What a node was doing at its last reply before its latest silence.
     pub work_before_silence: BTreeMap<NodeId, (Work, MonotonicTime)>,
@@ -156,11 +157,11 @@ pub struct NodeStates {
     pub last_zones: BTreeMap<NodeId, Arc<str>>,
     /// The `used_memory` of primaries before it has grown suddenly.
     pub memory_before_surge: BTreeMap<NodeId, (u64, MonotonicTime)>,
-    /// What primaries held before their memory last grew.
+    /// The memory and the keys of each primary before its memory last grew by 5 %.
     pub memory_before_growth: BTreeMap<NodeId, Contents>,
-    /// The nodes that call themselves by the address which they had before a restart.
+    /// The nodes that still report the address that they had before a restart as their own.
     pub with_old_address: BTreeSet<NodeId>,
-    /// The last change of the settings that steps change for a while, by node and name.
+    /// The last change of each setting that repair steps change temporarily, by node and name of the setting.
     pub changed_settings: BTreeMap<(NodeId, String), ChangedSetting>,
 }
 
@@ -222,7 +223,7 @@ impl NodeStateTracker {
         self.list_states(view)
     }
 
-    /// Adds the nodes to which clients are directed by an IP address, or by a name that resolves.
+    /// Sets `directions_followed_at` for the nodes to which clients are redirected by an IP address, or by a host name that resolves.
     fn update_directions(&mut self, view: &ClusterView, resolved_names: &BTreeMap<Arc<str>, bool>) {
         if self.nodes.values().all(|node| node.directions_followed_at.is_some()) {
             return;
@@ -337,7 +338,7 @@ impl NodeState {
         }
         match Persistence::from_snapshot(snapshot) {
             Some(reported) => self.persistence = Some((reported, now)),
-            // The node has switched its AOF off, and does not report its save points.
+            // The node replies, but what it saves is now unknown: its AOF is off, and it does not report its save points.
             None if snapshot.info.is_ok() => self.persistence = None,
             None => {}
         }
@@ -371,7 +372,7 @@ impl NodeState {
 pub struct StateFailure {
     /// Time of the first poll that showed `cluster_state:fail`.
     pub since: MonotonicTime,
-    /// Whether the poll at `since` had the first reply of the node to the exporter, so that the state may have begun long before.
+    /// Whether the node already reported `fail` in its first reply to the exporter, so that the state may have begun long before `since`.
     pub may_be_older: bool,
     /// The last poll in which the node reported slots without a healthy owner, which is the usual cause.
     pub cause_seen_at: Option<MonotonicTime>,
@@ -384,7 +385,7 @@ pub struct ChangedSetting {
     pub before: String,
     /// The first poll that showed the new value.
     pub seen_at: MonotonicTime,
-    /// Whether the change was made in an outage for which steps change this setting.
+    /// Whether the change was made during an outage whose repair steps change this setting.
     #[serde(default)]
     pub is_in_outage: bool,
 }

@@ -16,8 +16,8 @@ use rce_cluster::model::replying_node::Node;
 pub struct LastReplies(BTreeMap<NodeId, (Arc<NodeSnapshot>, bool)>);
 
 impl LastReplies {
-    /// Pairs the members of a view with their previous replies. A reply is dropped when its node has missed more than one
-    /// poll, and has been silent for longer than `RATE_WINDOW`. What the counters show since then need not be recent.
+    /// Pairs the members of a view with their previous replies. A reply is dropped when its node has missed more than one poll, and has
+    /// been silent for longer than `RATE_WINDOW`, because growth of the counters since then might not be recent.
     pub fn find_previous_poll(&mut self, view: &ClusterView, last: Option<Arc<ClusterView>>) -> PreviousPoll {
         let mut silent = std::mem::take(&mut self.0);
         let Some(last) = last else { return PreviousPoll::default() };
@@ -80,8 +80,8 @@ impl PreviousPoll {
         Some((span.growth(count(now)?, count(previous)?)?, span.seconds))
     }
 
-    /// Like [`PreviousPoll::growth`], but the whole count if it went down or was not reported before: then the counters were
-    /// reset (`CONFIG RESETSTAT`).
+    /// Like [`PreviousPoll::growth`], but returns the whole current count if the counter went down or was not reported before, as after
+    /// `CONFIG RESETSTAT`.
     pub fn growth_since_reset(
         &self,
         member: usize,
@@ -92,7 +92,7 @@ impl PreviousPoll {
         Some((span.count(count(now)?, count(previous).unwrap_or(0)), span.seconds))
     }
 
-    /// Whether a value that shows the progress of some work has grown. `CONFIG RESETSTAT` does not touch such values.
+    /// Whether the value that `read` returns has grown since the previous reply. Use it for values that `CONFIG RESETSTAT` does not reset.
     #[doc(hidden)]
     pub fn has_advanced(&self, node: Node<'_>, read: impl Fn(&NodeSnapshot) -> Option<u64>) -> bool {
         let before = self.find_span(node.index, node.snapshot).and_then(|(_, previous)| read(previous));

@@ -18,13 +18,13 @@ use watched_process::WatchedProcess;
 /// How long a restart is kept, in seconds: as long as a failover.
 const MAX_RESTART_AGE: f64 = 86_400.0;
 
-/// Number of restarts that are kept.
+/// The most restarts that are remembered. The oldest is dropped first.
 const MAX_RESTARTS: usize = 256;
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct RestartTracker {
     processes: BTreeMap<NodeId, WatchedProcess>,
-    /// Oldest first.
+    /// The restarts of the last 24 hours, oldest first.
     pub(super) all: Arc<Vec<Restart>>,
     #[serde(skip)]
     pub(super) events: Vec<Event>,
@@ -60,7 +60,8 @@ impl RestartTracker {
         new
     }
 
-    /// Detects that a member has returned without its `nodes.conf`: a server that is new or alone replies at its address.
+    /// Detects that a member has restarted without its `nodes.conf`: a server with another node id replies at its address, and that server
+    /// has just joined or knows no other node.
     fn detect_new_id(&mut self, view: &ClusterView, member: &Member) -> Option<Restart> {
         let new_id = member.replaced_by?;
         if view.count_connected_peers(member.id) > 0 {

@@ -1,4 +1,4 @@
-//! What the trackers forget after an absence of the exporter.
+//! Decides what the trackers forget when they are restored after the exporter was not running.
 
 use std::time::Duration;
 
@@ -7,15 +7,14 @@ use super::failover::TrafficTracker;
 use super::memory::HitRateTracker;
 use super::migrations::{MigrateTracker, MigrationTracker};
 
-/// Longest absence of the exporter after which migrations, gaps and traffic count as going on.
+/// If the exporter was down for longer than this, the stored migrations, open gaps and traffic are forgotten.
 pub const SHORT_ABSENCE: Duration = Duration::from_secs(600);
 
-/// Longest absence of the exporter after which the keys of a new process are compared with the stored ones. After a longer one,
-/// clients may have deleted them.
+/// If the exporter was down for longer than this, the stored numbers of keys are forgotten, because clients may have deleted keys since.
 const MAX_COMPARED_ABSENCE: Duration = Duration::from_secs(6 * 3600);
 
 impl Trackers {
-    /// Prepares stored trackers for the first poll after an absence of the exporter: forgets what is too old to judge by.
+    /// Prepares restored trackers for the first poll, by forgetting what is too old. `absence` is how long the exporter was down.
     pub fn resume(&mut self, absence: Duration) {
         if absence > SHORT_ABSENCE {
             self.topology.is_outdated = true;

@@ -1,4 +1,5 @@
-//! Completes the signs of a view with those that need the stalls or a list of clients.
+//! Completes the `ServiceSigns` of a view, which show that a node does not serve its clients, with stalls, write pauses and addresses that
+//! clients cannot reach.
 
 use std::collections::BTreeSet;
 
@@ -8,7 +9,8 @@ use super::requests::WritePauses;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, ServiceSigns, find_port_zero};
 
-/// Returns the signs of each member, by its index, which is also that of `loads`. A PING may take `max_response` seconds.
+/// Returns the complete signs of each member. The result and `loads` are by index of the member. A stall counts if it is longer than
+/// `max_response` seconds.
 pub(super) fn complete_signs(
     view: &ClusterView,
     loads: &[NodeLoad],
@@ -34,7 +36,8 @@ pub(super) fn complete_signs(
     all
 }
 
-/// The owners of slots whose requests hang or do not arrive: by this poll, or because they were `interrupted` in earlier ones.
+/// Finds the owners of slots that lose requests: those with a sign of that in this poll, and those that earlier polls have shown as
+/// `interrupted`.
 pub(super) fn find_losing_owners(
     view: &ClusterView,
     signs: &[ServiceSigns],

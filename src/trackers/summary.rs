@@ -39,7 +39,7 @@ pub struct HistorySummary {
     pub slot_conflicts: SlotConflicts,
     /// Replication lag, by index of the member.
     pub replication_lags: Vec<Option<ReplicationLag>>,
-    /// The parts and the course of each lag, by index of the member.
+    /// Details of each replication lag, by index of the member.
     #[doc(hidden)]
     pub lag_details: Vec<Option<LagDetails>>,
     /// Clock offset of each member, by its index; `None` if it did not report its time.
@@ -59,12 +59,12 @@ pub struct HistorySummary {
     /// Restarts of the last 24 hours, oldest first.
     #[doc(hidden)]
     pub restarts: Arc<Vec<Restart>>,
-    /// The traffic of shards that have failed over lately, and had enough commands before to tell.
+    /// The traffic of shards that have failed over lately, if they had enough commands before the failover for a comparison.
     pub failover_traffic: Vec<FailoverTraffic>,
-    /// The new primaries that lack the commands of clients which have not found them yet.
+    /// The new primaries that get fewer commands than expected after a failover, because some clients have not found them yet.
     #[doc(hidden)]
     pub unfound_primaries: Vec<NodeId>,
-    /// Whether further polls must show that the missing commands of a shard are back after its failover.
+    /// Whether the commands of a shard seem to be back after its failover, but further polls must confirm that.
     #[doc(hidden)]
     pub is_traffic_returning: bool,
     /// The limits that nodes will reach, the earliest first; up to a minute old.
@@ -110,7 +110,7 @@ pub struct HistorySummary {
     pub service: ServiceRecord,
     /// Whether the host names to which clients are directed resolve.
     pub resolved_names: BTreeMap<Arc<str>, bool>,
-    /// The nodes to which clients were once directed by an IP address, or by a name that resolved.
+    /// The nodes to which clients were at some time redirected by an IP address, or by a host name that resolved.
     pub followed_directions: BTreeSet<NodeId>,
     /// Since when nodes without slots have been missing in the reference table.
     pub forgotten_at: BTreeMap<NodeId, MonotonicTime>,
@@ -162,7 +162,7 @@ pub struct HistorySummary {
     /// The nodes with a `maxmemory` whose resident memory grows, although their used memory does not.
     #[doc(hidden)]
     pub resident_growth: BTreeMap<NodeId, ResidentGrowth>,
-    /// The mean bytes of a key with a TTL, at most, on the nodes with a `volatile-*` policy where that is known.
+    /// An upper bound for the mean size of a key with a TTL, in bytes, for each node with a `volatile-*` policy where it is known.
     #[doc(hidden)]
     pub sizes_of_keys_with_ttl: BTreeMap<NodeId, f64>,
     /// Whether the polls are read from captures, so that no further poll can follow.
@@ -186,24 +186,25 @@ impl HistorySummary {
     pub const MAX_FAILOVERS: usize = super::failover::MAX_FAILOVERS;
 }
 
-/// When the facts of a `HistorySummary` were seen that do not contain their time.
+/// The times at which the facts of a `HistorySummary` were seen, for the facts that contain no time of their own.
 #[derive(Clone, Debug, Default)]
 pub struct FactTimes {
     /// The last known state of each node.
     pub nodes: NodeStates,
-    /// The first poll of this process in which a node replied.
+    /// The first poll since the exporter started in which a node replied.
     pub observed_since: Option<MonotonicTime>,
     /// The requests for a handover in the last ten minutes that have changed no role, by primary.
     pub failed_handovers: BTreeMap<NodeId, FailedHandovers>,
     /// The requests for a handover in the last hour, oldest first.
     pub handover_requests: Arc<Vec<HandoverRequests>>,
-    /// The last change of each node after which its shard redirects clients with an older slot map.
+    /// For each node, the time of its last topology change that makes its shard redirect clients with an older slot map.
     pub redirecting_changes: BTreeMap<NodeId, MonotonicTime>,
     /// The last poll in which a node served slots.
     pub slots_served: Option<MonotonicTime>,
-    /// The last known owners with their slots and the last poll in which they served, while some slots are unassigned.
+    /// The last known owners of slots, each with its slots and the last poll in which it served them. Only filled while some slots are
+    /// unassigned.
     pub owned_slots: BTreeMap<NodeId, (SlotSet, MonotonicTime)>,
-    /// The last poll in which another cluster shared no node with this one.
+    /// For each other cluster, the last poll in which it shared no node with this one.
     pub separate_clusters: Arc<BTreeMap<Arc<str>, MonotonicTime>>,
     /// The last poll that showed a larger replication backlog or output buffer for replicas than the poll before, by node.
     pub enlarged_buffers: BTreeMap<NodeId, MonotonicTime>,
@@ -213,6 +214,6 @@ pub struct FactTimes {
     pub absences: BTreeMap<NodeId, Absence>,
     /// The keys that nodes have kept as replicas, in slots that their primaries have lost.
     pub kept_keys: BTreeMap<NodeId, KeptKeys>,
-    /// Where the writes of clients end in each replication history.
+    /// For each node, the latest range of replication offsets in which no client has written.
     pub client_writes: ClientWrites,
 }

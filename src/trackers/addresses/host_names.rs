@@ -18,7 +18,7 @@ const MAX_LENGTH: usize = 253;
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct HostNameTracker {
     names: BTreeMap<NodeId, Arc<str>>,
-    /// The results of lookups since the last poll; empty where an address has no name.
+    /// The names that DNS lookups have returned for each node since the last poll. The list is empty if the address has no name.
     #[serde(skip)]
     found: BTreeMap<NodeId, Vec<String>>,
 }
@@ -33,7 +33,7 @@ impl HostNameTracker {
         self.names.retain(|id, _| view.members.is_empty() || can_have_name(view, *id));
         let mut found = std::mem::take(&mut self.found);
 
-        // The nodes that reply come first, because their names show which names of silent nodes are credible.
+        // Nodes that reply come first, because a node that is down only gets a pod name that no other node has.
         for member in view.members.iter().sorted_by_key(|member| !member.is_up()) {
             if let Some(announced) = view.hostname_of(member).filter(|name| is_useful(name, member.ip())) {
                 self.names.insert(member.id, Arc::clone(announced));
@@ -70,7 +70,7 @@ impl HostNameTracker {
         }
     }
 
-    /// Whether `name` is a pod that no node has as its name yet, in the Kubernetes Service of a known node.
+    /// Whether `name` is the name of a pod that no node has yet, and that belongs to the same Kubernetes Service as a known node.
     fn is_missing_pod(&self, name: &str) -> bool {
         let Some(pod) = find_pod(name) else { return false };
         let mut others = self.names.values().filter_map(|other| find_pod(other));

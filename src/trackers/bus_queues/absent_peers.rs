@@ -22,8 +22,8 @@ impl<'a> AbsentPeers<'a> {
         Self { view, previous, ids: OnceCell::new() }
     }
 
-    /// Whether an absent peer may explain the queue of `node`: its fullest buffer is for a peer that is absent, or that `node` flags.
-    /// If the fullest buffer is not known, any such peer with a link counts.
+    /// Whether the queue of `node` may be for a peer that is frozen or cut off, or that `node` flags PFAIL or FAIL. If the peer of the
+    /// fullest send buffer is known, only that peer counts. Otherwise any peer to which `node` may have a link counts.
     pub(super) fn may_explain_queue(&self, node: Node<'_>) -> bool {
         let absent = self.ids.get_or_init(|| {
             let views = self.previous.into_iter().chain([self.view]);

@@ -1,10 +1,10 @@
-//! Joins the links that a node closes at `cluster-link-sendbuf-limit` into one problem. Each new link has an empty buffer, so the
-//! polls between two closings may show nothing.
+//! Treats repeated closings of bus links at `cluster-link-sendbuf-limit` as one ongoing problem. Each new link starts with an empty buffer,
+//! so the polls between two closings may look healthy.
 
 use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::time::MonotonicTime;
 
-/// Seconds for which a closing is remembered.
+/// Seconds for which a closed link is remembered.
 const WINDOW_SECONDS: f64 = 900.0;
 
 /// A series of closed links ends when this multiple of its usual pause has passed without another closed link. For example, if a link was
@@ -14,7 +14,7 @@ const PAUSE_FACTOR: f64 = 1.5;
 /// Seconds without a closing after which a series ends at the earliest.
 const MIN_SECONDS_TO_END: f64 = 30.0;
 
-/// The links that a node has closed at their limit since its start.
+/// Counts the bus links that a node has closed at `cluster-link-sendbuf-limit` since its start.
 pub fn count_closed_links(snapshot: &NodeSnapshot) -> Option<u64> {
     snapshot.cluster_info.as_ref().ok()?.lines.unsigned("total_cluster_links_buffer_limit_exceeded")
 }

@@ -4,11 +4,11 @@ use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::time::MonotonicTime;
 
-/// Seconds for which pings must have been late. A burst drains in less time.
+/// Seconds for which pings must have been late to count. The queue of a short burst of messages drains in less time.
 const MIN_SECONDS: f64 = 20.0;
 
-/// Seconds that the next ping gets to show up as late before a series of late pings ends. They are added to half a node timeout, which can
-/// pass between a pong and the next ping.
+/// A series of late pings ends if no further late ping is seen for half a node timeout plus this many seconds. Half a node timeout can pass
+/// before the next ping is sent, and that ping then needs time to become late.
 const SECONDS_TO_BE_SEEN: f64 = 20.0;
 
 /// The ping of a node that has waited longest for its pong.
@@ -37,7 +37,8 @@ fn is_working(peer: &Member) -> bool {
     peer.is_up() && !peer.is_failed
 }
 
-/// Late pings that follow each other. With a steady delay of 12 seconds, no single ping waits for [`MIN_SECONDS`].
+/// Consecutive late pings of a node. They are timed together, because with a steady delay of 12 seconds no single ping would wait for
+/// [`MIN_SECONDS`].
 #[derive(Clone, Copy, Debug)]
 pub(super) struct LatePingSeries {
     first: LatePing,

@@ -6,13 +6,14 @@ use rce_cluster::model::time::MonotonicTime;
 /// Seconds for which the buffers must have grown.
 const MIN_SECONDS: f64 = 30.0;
 
-/// Seconds without a new peak after which the buffers stand still. Redis 7.0 enlarges a buffer in steps of a megabyte.
+/// The buffers count as no longer growing after this many seconds without a new peak. Redis 7.0 enlarges a buffer in steps of a megabyte,
+/// so steady growth has pauses.
 const MAX_SECONDS_SINCE_PEAK: f64 = 20.0;
 
 /// The buffers count as drained when they fall below this share of their peak.
 const DRAINED_SHARE: f64 = 0.9;
 
-/// A time in which the buffers have not drained.
+/// A period in which the send buffers of a node have not drained.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct QueueGrowth {
     first: QueueSize,
@@ -38,7 +39,7 @@ impl QueueGrowth {
         }
     }
 
-    /// Bytes per second; `None` unless the growth is large, has lasted and goes on.
+    /// Measures the growth in bytes per second; `None` unless the buffers have grown by 1 MB over at least 30 seconds, and still grow.
     pub(super) fn measure_rate(self, now: MonotonicTime) -> Option<f64> {
         let bytes = self.peak.bytes - self.first.bytes;
         let seconds = self.peak.at.seconds_since(self.first.at);

@@ -14,13 +14,14 @@ use rce_cluster::model::time::MonotonicTime;
 /// Shortest time between two samples that are kept, in seconds: a little less than five, because polls start early or late.
 const SAMPLE_INTERVAL: f64 = 4.5;
 
-/// Time over which rejected connections are counted, in seconds. A single peak must leave this window before the hold of the check ends.
+/// Time over which rejected connections are counted, in seconds. It is shorter than the hold time of the check, so that a single burst of
+/// rejections raises no alert.
 const REJECTION_WINDOW: f64 = 15.0;
 
 /// Time without any accepted connection that counts as a standstill, in seconds.
 const MIN_STANDSTILL: f64 = 10.0;
 
-/// The fewest intervals between samples that show the usual rate of connections.
+/// The usual rate of new connections is known only once it was measured over this many intervals between samples.
 const MIN_SPANS: usize = 3;
 /// The most intervals between samples that are kept for the usual rate.
 const MAX_SPANS: usize = 7;
@@ -36,15 +37,15 @@ struct ConnectionSample {
 /// The counters of one process of a node.
 #[derive(Clone, Debug, Default)]
 struct ConnectionSeries {
-    /// The samples of the window for rejections.
+    /// The samples of the last `REJECTION_WINDOW` seconds.
     recent: Readings<ConnectionSample>,
     /// The samples of the polls that showed a newly accepted connection.
     growing: Readings<ConnectionSample>,
     /// Accepted connections per second between the samples in `growing`, without the connections of exporters. Oldest first.
     usual_rates: VecDeque<f64>,
-    /// The last poll before which any connection was accepted.
+    /// The last poll that showed a newly accepted connection.
     accepted_at: MonotonicTime,
-    /// The last poll before which the node accepted a connection that was not from this exporter.
+    /// The last poll that showed a newly accepted connection from a client other than this exporter.
     accepted_other_at: Option<MonotonicTime>,
     has_reported_memory: bool,
     summary: NewConnections,
@@ -58,7 +59,7 @@ pub(crate) struct NewConnectionTracker {
 impl NewConnectionTracker {
     /// Adds a view, and returns the summaries of the nodes to which a probe or the query has failed.
     pub(crate) fn update(&mut self, view: &ClusterView) -> BTreeMap<NodeId, NewConnections> {
-        // Forgets a silent node once its peers miss it, too, because its last reply then does not explain its silence.
+        // A node that does not reply is forgotten once a peer flags it, because connection limits in its last reply do not explain that.
         self.nodes.retain(|id, _| view.member(*id).is_some_and(|node| node.is_up() || node.flagged_by == 0));
 
         let mut summaries = BTreeMap::new();
@@ -177,7 +178,7 @@ pub const OTHER_EXPORTERS: u64 = 2;
 pub struct NewConnections {
     /// Connections per second that the node has rejected lately, without those of this exporter; `None` until that is measured.
     pub rejected_per_second: Option<f64>,
-    /// Whether `rejected_per_second` covers its whole window, so that it has missed no peak.
+    /// Whether `rejected_per_second` was measured over the full 15 seconds, so that no recent burst of rejections was missed.
     pub has_full_window: bool,
     /// Whether the node has accepted a connection of another client lately.
     pub accepts_others: bool,

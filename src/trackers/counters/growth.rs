@@ -15,7 +15,7 @@ pub fn count_growth(now: u64, before: u64) -> u64 {
     measure_growth(now, before).unwrap_or(now)
 }
 
-/// The counters that show a `CONFIG RESETSTAT`, because they go down only then.
+/// The total numbers of commands and of errors of a server. They go down only at `CONFIG RESETSTAT`, and so reveal it.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Totals {
     commands: Option<u64>,

@@ -18,8 +18,8 @@ impl Process {
         Self { run_id: snapshot.shared_run_id().cloned(), uptime: read_uptime(snapshot) }
     }
 
-    /// Whether a later reply to INFO is from this process. The uptime decides only where servers report no run id: it becomes
-    /// smaller if the clock of the server is set back, too.
+    /// Whether `snapshot`, a later reply to INFO, is from this process. The run id decides. The uptime is used only if the server reports
+    /// no run id, because the uptime also goes down when the server's clock is set back.
     pub(crate) fn has_sent(&self, snapshot: &NodeSnapshot) -> bool {
         let run_id = snapshot.run_id();
         self.run_id.as_deref() == run_id && (run_id.is_some() || self.uptime <= read_uptime(snapshot))

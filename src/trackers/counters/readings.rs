@@ -9,7 +9,7 @@ use rce_cluster::model::time::MonotonicTime;
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Window {
-    /// The seconds that the readings cover. A reading is dropped once the next one is at least this many seconds old.
+    /// The seconds that the readings cover. The oldest reading is dropped once the second oldest is at least this old.
     pub(crate) seconds: f64,
     /// Shortest time between two readings, in seconds. The spacing limits the number of readings, whatever the poll interval. The newest
     /// reading is always kept.
@@ -36,7 +36,7 @@ pub(crate) struct Readings<T> {
     process: Process,
     totals: Totals,
     exporter_commands: u64,
-    /// Whether a reply since the last reading has shown a reset.
+    /// Whether a reply since the last reading has shown that the counters were reset.
     was_reset: bool,
     all: VecDeque<(MonotonicTime, T)>,
 }
@@ -54,8 +54,8 @@ impl<T> Default for Readings<T> {
 }
 
 impl<T> Readings<T> {
-    /// Compares a reply to INFO with the previous one, and drops the readings of another process. Call it also for replies that
-    /// give no reading: a counter can pass its old value soon after a reset.
+    /// Checks a reply to INFO for a restart or a reset of the counters, and drops the readings after a restart. Call it for every reply,
+    /// even if no reading is added: a reset is visible only until the counters pass their old values again.
     pub(crate) fn follow(&mut self, snapshot: &NodeSnapshot) -> Continuity {
         let earlier = std::mem::replace(&mut self.totals, Totals::from_snapshot(snapshot));
         let own_before = std::mem::replace(&mut self.exporter_commands, snapshot.exporter_commands);
@@ -76,7 +76,8 @@ impl<T> Readings<T> {
         if is_reset { Continuity::Reset } else { Continuity::Continued }
     }
 
-    /// The newest reading, and the span from it to a reply that [`Self::follow`] has seen.
+    /// Returns the newest reading, and the span from it to `at`. Call [`Self::follow`] with the reply of that time first, so that the span
+    /// shows a reset.
     pub(crate) fn since_last(&self, at: MonotonicTime) -> Option<(Span, &T)> {
         let (last_at, last) = self.all.back()?;
         Some((Span { seconds: at.seconds_since(*last_at), was_reset: self.was_reset }, last))
@@ -108,7 +109,7 @@ impl<T> Readings<T> {
             self.all.pop_front();
         }
 
-        // Doubling the capacity would leave half of it unused on each node.
+        // The default growth doubles the capacity, which would waste up to half of this memory for every node.
         self.all.reserve_exact(1);
         self.all.push_back((at, reading));
         previous

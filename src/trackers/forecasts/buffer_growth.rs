@@ -1,5 +1,5 @@
-//! Finds the kind of buffer that grows, by comparing each kind with its own mean. A series of samples for each kind would take
-//! kilobytes per node.
+//! Finds which kind of buffer grows on a node, by comparing the size of each kind with its moving mean. Keeping a series of samples for
+//! each kind instead would take kilobytes per node.
 
 use std::collections::BTreeMap;
 

@@ -1,11 +1,11 @@
-//! What has a limit on a node, and when it is reached.
+//! The types that describe a limited resource of a node, its usage, and the forecast of when the limit is reached.
 
 use serde::{Deserialize, Serialize};
 
 use super::usage_series::Trend;
 use rce_cluster::model::cluster_nodes::NodeId;
 
-/// Something that has a limit.
+/// A resource of a node whose usage is compared with a limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Resource {
@@ -16,9 +16,9 @@ pub enum Resource {
     HostMemory,
     /// Connections, against `maxclients`.
     Connections,
-    /// The writes of `backlog_write_seconds`, against the backlog.
+    /// The bytes written in `backlog_write_seconds`, against the size of the replication backlog.
     Backlog,
-    /// The writes during a full sync, against the output buffer of a replica.
+    /// The bytes written during a full sync, against the output buffer limit for replicas.
     SyncBuffer,
     /// The busy share of the main thread, against `busy_ratio`.
     MainThread,
@@ -58,14 +58,14 @@ pub struct Usage {
 pub enum UsageDetail {
     /// The resource has no details.
     None,
-    /// What is in memory.
+    /// The contents of the memory, which show whether buffers or keys grow.
     Memory {
         /// Bytes of buffers and scripts.
         buffers: f64,
         /// Number of keys.
         keys: f64,
     },
-    /// The seconds of writes that must fit.
+    /// The number of seconds whose writes must fit into the backlog or the sync buffer.
     Seconds(f64),
 }
 
@@ -76,9 +76,9 @@ pub struct Forecast {
     pub usage: Usage,
     /// The growth of the usage; `None` if the next full sync will fail even without growth.
     pub trend: Option<Trend>,
-    /// What grows, as part of a sentence.
+    /// The cause of the growth as a phrase for a sentence, such as "more keys".
     pub cause: &'static str,
-    /// Whether other shards have this limit, and none of them grows nearly as fast.
+    /// Whether only this shard grows: the usage of every other shard grows less than a quarter as fast.
     pub is_only_shard: bool,
 }
 
@@ -88,8 +88,8 @@ impl Forecast {
         self.trend.map_or(0.0, |trend| trend.seconds_left)
     }
 
-    /// Whether clients will notice within hours. Replication buffers matter only once a link breaks, and load rises every
-    /// morning.
+    /// Whether clients will be affected within hours. The replication buffers are never urgent, because they matter only once a link
+    /// breaks. Nor is the main thread, because its load rises every morning.
     pub fn is_urgent(&self) -> bool {
         self.trend.is_some_and(|trend| trend.is_urgent)
             && !matches!(self.usage.resource, Resource::Backlog | Resource::SyncBuffer | Resource::MainThread)

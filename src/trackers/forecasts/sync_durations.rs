@@ -20,7 +20,7 @@ const MAX_GROWTH: f64 = 4.0;
 /// A full sync in progress.
 #[derive(Clone, Copy, Debug)]
 struct RunningSync {
-    /// The primary, and its counter `sync_full`. Each new attempt raises that counter.
+    /// Identifies the attempt by the primary and its counter `sync_full`, which each new attempt raises.
     attempt: (NodeId, u64),
     since: MonotonicTime,
     seconds: f64,
@@ -63,7 +63,8 @@ impl SyncDurations {
         Some(())
     }
 
-    /// Seconds of the next full sync; `None` if nothing shows that it takes any.
+    /// Estimates the duration of the next full sync of `member`, in seconds; `None` if neither an earlier sync nor an RDB save has taken
+    /// measurable time.
     pub(super) fn estimate(&self, member: &Member) -> Option<f64> {
         let info = member.info()?;
         let seconds = match self.finished.get(&member.id).filter(|(seconds, _)| *seconds > 0.0) {

@@ -49,12 +49,12 @@ pub(crate) struct ForecastTracker {
     resources: BTreeMap<(NodeId, Resource), Box<ResourceHistory>>,
     #[serde(default)]
     buffers: BufferGrowth,
-    /// The buffers that cause forecasts, by the node of the forecast.
+    /// The growing buffer of each node whose memory forecast is caused by buffers.
     #[serde(skip)]
     pub(crate) growing_buffers: BTreeMap<NodeId, NodeBuffer>,
     #[serde(skip)]
     forecasts: Arc<[Forecast]>,
-    /// The first poll of this process.
+    /// The time of the first poll since the exporter started.
     #[serde(skip)]
     first_poll_at: Option<MonotonicTime>,
 }
@@ -86,7 +86,8 @@ impl ForecastTracker {
             }
         }
 
-        // Stored samples give a forecast as soon as the usage is known again. Rates take some polls.
+        // In the first minute after a restart of the exporter, every poll tries a forecast from the restored samples. The first poll alone
+        // is not enough, because some usages depend on rates, which take several polls to measure.
         let running = view.polled_at.seconds_since(*self.first_poll_at.get_or_insert(view.polled_at));
         if is_sample || (running < SAMPLE_SECONDS && self.samples > 2) {
             self.set_usage(view, measure_usage(view, limits, loads, write_rates, &self.syncs));
@@ -137,7 +138,7 @@ impl ForecastTracker {
         forecasts
     }
 
-    /// Names the kind of buffer as the cause of the forecasts that buffers explain.
+    /// For each forecast whose growth is mostly buffers, sets the cause to the kind of buffer that has grown most.
     fn name_growing_buffers(&mut self, forecasts: &mut [Forecast], hosts: &Hosts<'_>, view: &ClusterView) {
         self.growing_buffers.clear();
         for forecast in forecasts {
@@ -199,7 +200,7 @@ impl ResourceHistory {
             return Some(Forecast { usage, trend: None, cause: "writes", is_only_shard: false });
         }
 
-        // Other checks report a limit that is reached.
+        // A limit that is already reached needs no forecast, because other checks report it.
         let is_below_limit = usage.used < usage.limit;
         if !is_below_limit {
             return None;

@@ -1,4 +1,5 @@
-//! Measures everything that has a limit, for the forecasts. Usage counts as in the checks that report the limit itself.
+//! Measures the usage of each limited resource, for the forecasts. It is measured in the same way as in the checks that report when the
+//! limit is reached.
 
 use super::facts::{Resource, Usage, UsageDetail};
 use super::sync_durations::SyncDurations;
@@ -57,10 +58,11 @@ fn measure_memory(node: Node<'_>) -> Option<Usage> {
     Some(new_usage(node, Resource::Memory, buffers as f64 + data, limit, detail))
 }
 
-/// Measures the resident memory of a machine, if `node` stands for that machine. The first node without `maxmemory` stands for its machine.
+/// Measures the resident memory of all nodes on the machine of `node`. Only one node per machine returns it: the first node without
+/// `maxmemory`.
 ///
-/// If all nodes have a `maxmemory`, the first node stands for the machine once they are all full. `maxmemory` ends the growth of the
-/// keys, but not that of the resident memory.
+/// If all nodes have a `maxmemory`, the first node returns it, and only once they are all full. From then on the keys cannot grow, but the
+/// resident memory still can.
 fn measure_host_memory(hosts: &Hosts<'_>, node: Node<'_>) -> Option<Usage> {
     let nodes = hosts.nodes_of_machine(node.member);
     let unlimited = nodes.iter().find(|node| node.maxmemory().is_none());
@@ -92,8 +94,8 @@ fn measure_connections(node: Node<'_>) -> Option<Usage> {
     ))
 }
 
-/// Measures how much of its main thread a node uses. A thread that waits for its disk can take more work than its busy share suggests, so
-/// the CPU time of such a thread counts.
+/// Measures the busy share of the main thread of a node. If the thread waits for a disk or a processor during much of that time, its CPU
+/// share is used instead, because it can take more work than the busy share suggests.
 fn measure_main_thread(node: Node<'_>, load: &NodeLoad, limits: &Limits) -> Option<Usage> {
     let busy = load.busy.filter(|busy| !busy.is_overstated)?;
     let used = match busy.cpu {
@@ -108,7 +110,7 @@ fn measure_main_thread(node: Node<'_>, load: &NodeLoad, limits: &Limits) -> Opti
 
 fn measure_backlog(node: Node<'_>, rate: f64, seconds: f64) -> Option<Usage> {
     let limit = node.unsigned("repl_backlog_size")?;
-    // A full sync sends no more than the data.
+    // A backlog that is larger than the data is large enough, because a full sync would send less than the backlog holds.
     if limit >= node.counted_memory()? {
         return None;
     }
@@ -127,7 +129,8 @@ fn measure_sync_buffer(view: &ClusterView, node: Node<'_>, rate: f64, seconds: f
     Some(new_usage(node, Resource::SyncBuffer, rate * seconds, limit, UsageDetail::Seconds(seconds)))
 }
 
-/// Bytes of writes that every other node of the shard keeps itself in a full sync from this node; `None` without a limit.
+/// Finds how many bytes of writes a replica can buffer on its own side during a full sync from `node`: the smallest limit among the other
+/// nodes of the shard. Returns 0 without a second sync channel, and `None` if their buffers have no limit.
 fn find_buffer_of_replicas(view: &ClusterView, node: Node<'_>) -> Option<u64> {
     if !node.offers_second_sync_channel() {
         return Some(0);
@@ -135,7 +138,7 @@ fn find_buffer_of_replicas(view: &ClusterView, node: Node<'_>) -> Option<u64> {
     let primary = view.primary_of(node.member).unwrap_or(node.member);
     let shard = view.followers(primary.id).chain([primary]).filter(|other| other.id != node.member.id);
     let others: Vec<_> = shard.filter_map(|other| view.replying_node(other.id)).collect();
-    // Nodes that do not reply probably have the same settings.
+    // If no other node of the shard replies, the settings of this node are used, because theirs are probably the same.
     let others = if others.is_empty() { vec![node] } else { others };
     others.iter().filter_map(Node::full_sync_buffer).min()
 }

@@ -27,7 +27,7 @@ const CERTAINTY_TO_GO_ON: f32 = 0.6;
 /// Growth counts as slowing down if the last third of the comparisons shows less than this share of the earlier speed.
 const MIN_SPEED: f32 = 0.9;
 
-/// Factor by which the horizon is longer for a forecast that has already begun.
+/// A forecast that has begun may look ahead this many times further than a new one, so that it does not come and go.
 const HORIZON_TO_GO_ON: f64 = 1.5;
 
 /// A resolution at which usage is kept and compared.
@@ -80,7 +80,7 @@ pub struct Trend {
     pub seconds_left: f64,
     /// Growth per second.
     pub per_second: f64,
-    /// Whether the limit is certain enough to be reached within hours.
+    /// Whether the limit will be reached within six hours, with enough certainty for an urgent alert.
     pub is_urgent: bool,
     scale: usize,
 }
@@ -106,7 +106,7 @@ struct Samples {
     peaks: VecDeque<f32>,
     /// The highest usage since the last entry of `peaks`.
     pending: Option<f32>,
-    /// Whether there is a peak that no forecast has seen.
+    /// Whether `peaks` has got a new entry since the last forecast.
     has_new_peak: bool,
     /// The growth between two compared samples (see [`Scale::lag`]), while there is a forecast.
     growth: Option<f32>,
@@ -140,7 +140,8 @@ impl UsageSeries {
         }
     }
 
-    /// The growth that reaches `limit` first, if any is certain enough. Call it after each sample.
+    /// Returns the trend that reaches `limit` first, preferring urgent trends; `None` if no growth is steady enough. Call it after each
+    /// sample.
     pub fn forecast(&mut self, limit: f64) -> Option<Trend> {
         let trends = (0..SCALES.len()).filter_map(|index| self.forecast_at_scale(index, limit as f32));
         trends.min_by(|one, other| {
@@ -233,7 +234,8 @@ impl UsageSeries {
         }
 
         if goes_on {
-            // Some hours of a day may be quiet; at finer scales, a pause is the end of an import.
+            // The forecast ends if the last three comparisons show less than half of the growth, as when an import ends. At the scale of
+            // days, any growth is enough, because some hours of a day are quiet.
             let least = if index == HOURS { 0.0 } else { growth / 2.0 };
             return (median(&differences[count - 3..]) > least).then_some(growth);
         }

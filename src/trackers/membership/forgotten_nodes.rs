@@ -8,14 +8,14 @@ use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::time::MonotonicTime;
 
-/// Shortest time from the first absence to a return, in seconds. The servers ban a forgotten node for a minute, in which it
-/// comes and goes on Valkey 8.1.
+/// A forgotten node counts as returned only this many seconds after it first disappeared. On Valkey 8.1, it appears and disappears in node
+/// tables during the minute for which `CLUSTER FORGET` bans it.
 const MIN_ABSENCE: f64 = 30.0;
 
 /// Longest absence, in seconds. A node that returns later is taken to have been added on purpose.
 const MAX_ABSENCE: f64 = 600.0;
 
-/// How long a return is kept, in seconds: longer than the hold of the check.
+/// Seconds for which the return of a node is remembered. This is longer than the hold time of the check.
 const MAX_AGE: f64 = 7200.0;
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

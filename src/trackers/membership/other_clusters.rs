@@ -1,4 +1,4 @@
-//! What the other configured clusters were before one merged with this cluster. Reported by `clusters_merged`.
+//! Remembers which nodes belonged to which configured cluster before two clusters merged. Reported by `clusters_merged`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -9,7 +9,7 @@ use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::time::MonotonicTime;
 
-/// Time after which a cluster that only the state file names counts as no longer configured.
+/// Seconds to wait for a poll of another cluster that the state file names. After that, the cluster counts as no longer configured.
 const MAX_AWAITED_SECONDS: f64 = 86_400.0;
 
 /// Node ids of other clusters, by cluster.
@@ -48,7 +48,8 @@ impl SeparateClusters {
             }
         }
 
-        // After a restart, the first polls may come before those of the cluster that this one has merged with.
+        // `own_ids` is updated only once all other clusters were polled. After a restart of the exporter, this cluster may be polled before
+        // the one it has merged with, and would take the foreign nodes for its own.
         let are_all_known = self.seen_at.iter().all(|(name, at)| {
             self.ids.contains_key(name) || view.polled_at.seconds_since(*at) > MAX_AWAITED_SECONDS
         });

@@ -1,7 +1,7 @@
 //! What active defragmentation has achieved on each node in the last minutes. Reported by `fragmentation_high`.
 //!
-//! One reply shows only whether a pass runs at that moment. Servers start a new pass as long as the gaps exceed their thresholds,
-//! also if the passes move nothing.
+//! One reply shows only whether a pass runs at that moment. Servers start a new pass as long as the fragmentation exceeds their thresholds,
+//! even if the passes move nothing.
 
 use std::collections::BTreeMap;
 
@@ -11,9 +11,9 @@ use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::replying_node::Node;
 
 const WINDOW: Window = Window { seconds: 300.0, spacing: 14.7 };
-/// Time of work over which the effect is measured, in seconds. Polls start a little early or late.
+/// The effect of defragmentation is measured over this many seconds of work: a minute, less a tolerance for early polls.
 const WORK_SECONDS: f64 = 59.0;
-/// Shortest time over which the share of child processes is measured, in seconds.
+/// Seconds for which a node must have been observed before `paused_share` is measured.
 const MIN_CHILD_SECONDS: f64 = 119.0;
 /// Defragmentation counts as active if it has worked in one of this many latest intervals between readings.
 const ACTIVE_STEPS: usize = 2;
@@ -25,13 +25,13 @@ pub struct Defragmentation {
     pub is_measured: bool,
     /// Whether defragmentation has worked since one of the last two readings.
     pub is_active: bool,
-    /// The last minute in which defragmentation has worked; `None` if it has worked for less.
+    /// What defragmentation has achieved in its last minute of work; `None` if it is not active, or has worked for less than a minute.
     pub work: Option<DefragmentationWork>,
     /// The share of the time in which a child process has paused defragmentation; 0 until two minutes were observed.
     pub paused_share: f64,
 }
 
-/// The work of active defragmentation in some time.
+/// What active defragmentation has achieved in `seconds` of work.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct DefragmentationWork {
     pub seconds: f64,
@@ -39,7 +39,7 @@ pub struct DefragmentationWork {
     pub hits: u64,
     /// The objects that were left in place.
     pub misses: u64,
-    /// Bytes by which the gaps in the memory have shrunk; negative if they have grown.
+    /// Bytes by which `allocator_frag_bytes` has shrunk; negative if it has grown.
     pub closed: f64,
 }
 
@@ -107,7 +107,7 @@ fn summarize(readings: &Readings<DefragReading>) -> Defragmentation {
 
         let hits = span.count(now.hits, before.hits);
         let misses = span.count(now.misses, before.misses);
-        // The time of a pass also grows while it pauses.
+        // `total_active_defrag_time` also grows while a child process pauses the pass, so it shows work only without a child.
         let has_run = !now.has_child && span.count(now.millis, before.millis) > 0;
         let has_worked = hits > 0 || misses > 0 || has_run;
         if !has_worked || work.seconds >= WORK_SECONDS {

@@ -8,13 +8,13 @@ use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::replying_node::Node;
 use rce_cluster::model::time::MonotonicTime;
 
-/// Share by which the number of keys of a node may change until a count is outdated.
+/// A key count is outdated once the number of keys on the node has changed by more than this share.
 const MAX_CHANGE: f64 = 0.25;
 
 /// Seconds after a count before this tracker asks for another one.
 const SECONDS_BETWEEN_COUNTS: f64 = 30.0;
 
-/// The last key count of each node, with its time. The slot is `None` if the node had no keys.
+/// The fullest slot of each node by its last key count, and the time of that count. The slot is `None` if the node had no keys.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct FullestSlotTracker(BTreeMap<NodeId, (Option<FullestSlot>, MonotonicTime)>);
 
@@ -54,7 +54,7 @@ impl FullestSlotTracker {
                 && keys > 0
                 && is_almost_full(node, limits)
             {
-                // A node that was never counted is due anyway.
+                // Only nodes with an earlier count are requested here, because the first count of a node is scheduled anyway.
                 to_count.insert(id);
             }
         }
@@ -69,7 +69,7 @@ fn find_fullest(
 ) -> Option<FullestSlot> {
     let owned = keys_by_slot.filter(|(slot, keys)| *keys > 0 && node.member.slots.contains(*slot));
     let (slot, keys) = owned.max_by_key(|(_, keys)| *keys)?;
-    // The two numbers were not read at the same moment.
+    // The keys of the slot and of the node were not read at the same moment, so the slot could seem to have more than the node.
     Some(FullestSlot { slot, keys, node_keys: node_keys.max(keys) })
 }
 
@@ -93,6 +93,6 @@ fn is_almost_full(node: Node<'_>, limits: &Limits) -> bool {
 pub struct FullestSlot {
     pub slot: u16,
     pub keys: u64,
-    /// Number of all keys of the node at that time.
+    /// The number of keys on the whole node when the slot was counted.
     pub node_keys: u64,
 }

@@ -46,7 +46,8 @@ impl HitRateTracker {
 
         let last = previous.view.as_deref();
         let shards = group_by(&view.members, |member| &member.shard);
-        // A shard without an id gets another name when the node that it is named after leaves.
+        // A shard without a shard id is named after one of its nodes, and is renamed when that node leaves. Its series moves to the new
+        // name.
         for member in view.members.iter().filter(|member| member.owns_slots()) {
             if let Some(before) = last.and_then(|last| last.member(member.id))
                 && !shards.contains_key(&before.shard)

@@ -12,13 +12,15 @@ use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::eviction::Eviction;
 use rce_cluster::model::replying_node::Node;
 
-/// Fewer keys with a TTL have no meaningful mean size.
+/// The size is estimated only from this many keys with a TTL, because the mean of fewer keys is not meaningful.
 const MIN_KEYS: u64 = 100;
 
-/// Share of `maxmemory` up to which a reply gives an estimate. A cache that is fuller may just get larger values.
+/// The size is estimated only from a reply in which the node used at most this share of `maxmemory`. In a fuller cache, the keys with a TTL
+/// may themselves be what grows.
 const MAX_USED_SHARE: f64 = 0.5;
 
-/// Factor by which the number of keys with a TTL may rise. After a larger rise, the application is taken to write other keys.
+/// A remembered reply is dropped if the number of keys with a TTL rises by more than this factor, because the application then probably
+/// writes different keys.
 const MAX_RISE: f64 = 1.25;
 /// Share to which the number of keys with a TTL may fall before a remembered reply is dropped. Evicted keys do not count as a fall.
 const MAX_FALL: f64 = 0.5;
@@ -44,7 +46,7 @@ impl SizeReading {
         let has_same_keys = later.keys_with_ttl as f64 <= keys * MAX_RISE
             && later.keys_with_ttl.saturating_add(evicted) as f64 >= keys * MAX_FALL;
 
-        // A node that has evicted as many keys as it had has shown that eviction makes room.
+        // Once a node has evicted as many keys as the reading had, these keys were replaced, and eviction evidently frees memory.
         has_same_keys && evicted < self.keys_with_ttl && later.used >= self.used
     }
 }
@@ -56,7 +58,7 @@ pub(crate) struct KeySizeTracker {
 }
 
 impl KeySizeTracker {
-    /// Adds a view, and returns the mean bytes of a key with a TTL, at most, for the replying nodes where that is known.
+    /// Adds a view, and returns an upper bound for the mean size of a key with a TTL, in bytes, for each replying node that has one.
     pub(crate) fn update(&mut self, view: &ClusterView) -> BTreeMap<NodeId, f64> {
         if view.has_reply() {
             self.nodes.retain(|id, _| view.member(*id).is_some());

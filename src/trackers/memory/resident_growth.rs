@@ -1,7 +1,8 @@
-//! Finds resident memory that grows while the used memory of its node holds still. Reported by `memory_exhaustion`.
+//! Finds resident memory that grows while the used memory of its node stays the same. Reported by `memory_exhaustion`.
 //!
-//! `maxmemory` limits only the used memory. If a full cache gets larger values, eviction frees small gaps that these values cannot use.
-//! The growth is kept as steps of a fixed share, and not as samples of a fixed time, so that it shows at any speed.
+//! `maxmemory` limits only the used memory. If a full cache gets larger values, eviction frees small gaps that these values cannot use. The
+//! tracker records a step each time the memory has grown by 0.5 %, instead of sampling at fixed times, so that it sees both slow and fast
+//! growth.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -10,7 +11,7 @@ use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::time::MonotonicTime;
 
-/// Share of the resident memory by which it grows in one step.
+/// A step is recorded each time the resident memory has grown by this share.
 const STEP_SHARE: f64 = 0.005;
 
 /// Seconds for which a step is kept.
@@ -20,7 +21,8 @@ const MAX_STEP_AGE: f64 = 3600.0;
 /// long as it has lasted. For example, after 10 minutes of growth, a pause of up to 10 minutes does not end it.
 const MIN_PAUSE: f64 = 120.0;
 
-/// Factor by which the used memory grows on a node that is still filling. The overhead of its allocator then grows with it.
+/// A node counts as still filling if its used memory has grown by more than this factor. Its steps are then dropped, because the overhead
+/// of the allocator normally grows with the data.
 const FILLING: f64 = 1.05;
 
 /// Growth of the resident memory in the last hour that the used memory does not explain.
@@ -60,7 +62,7 @@ pub(crate) struct ResidentGrowthTracker {
 }
 
 impl ResidentGrowthTracker {
-    /// Adds a view, and returns the growth of the replying nodes on which it goes on.
+    /// Adds a view, and returns the growth of each replying node whose resident memory is still growing.
     pub(crate) fn update(&mut self, view: &ClusterView) -> BTreeMap<NodeId, ResidentGrowth> {
         self.nodes.retain(|id, _| view.member(*id).is_some_and(|member| !member.is_loading()));
 

@@ -12,7 +12,7 @@ use rce_cluster::model::node_snapshot::command_counts::{CallCounts, CallField, C
 use rce_cluster::model::node_snapshot::error_counts::ErrorCounts;
 use rce_cluster::model::time::MonotonicTime;
 
-/// Microseconds within which a call cannot have waited for a timeout.
+/// A failed `MIGRATE` that took fewer microseconds than this has failed at once, and not by a timeout.
 const INSTANT_MICROS: u64 = 5_000;
 
 /// How calls of `MIGRATE` have failed on the source.
@@ -37,18 +37,18 @@ pub(super) struct SourceFailure {
     pub(super) after: Option<MonotonicTime>,
     /// Whether other calls in the same time have succeeded.
     pub(super) has_successes: bool,
-    /// The first poll with a node table of the source that is at least as new as the failure. That table shows the slots that the
-    /// calls were for.
+    /// The first poll in which the node table of the source was at least as new as the failure, and so showed the slots that the failed
+    /// calls were for; `None` until then.
     pub(super) at: Option<MonotonicTime>,
 }
 
-/// The last keys that a target has refused.
+/// The last time that a target refused keys (`RESTORE-ASKING`).
 #[derive(Clone, Debug)]
 pub(super) struct Refusal {
     pub(super) at: MonotonicTime,
     /// Whether `RESTORE-ASKING` ran and failed. Otherwise it was refused before it ran.
     pub(super) has_run: bool,
-    /// The codes of all errors in the same time, also those of other clients.
+    /// The codes of all errors that the target counted between the same two readings, including errors of other clients.
     pub(super) codes: Vec<&'static str>,
 }
 
@@ -94,8 +94,8 @@ impl Growth<'_> {
         self.span.count(self.now.errors.get(code).unwrap_or(0), self.before.errors.get(code).unwrap_or(0))
     }
 
-    /// Finds how calls of `MIGRATE` have failed between the two readings. A refusal outranks a lost connection, because the retry
-    /// after a timeout is refused.
+    /// Finds how calls of `MIGRATE` have failed between the two readings. If there are both refusals and lost connections, it returns the
+    /// refusal, because a retry after a timeout is refused.
     fn find_source_error(&self, migrate: &CallGrowth) -> Option<SourceError> {
         let lost = self.count_errors("IOERR");
         let micros = migrate.count(CallField::Micros);
@@ -112,7 +112,7 @@ impl Growth<'_> {
     }
 }
 
-/// What the readings of one node have shown. The times are those of polls.
+/// What the counters of one node have shown about `MIGRATE`, as a source and as a target. Times are those of polls.
 #[derive(Clone, Debug, Default)]
 pub(super) struct NodeCalls {
     readings: Readings<MigrateCounts>,
@@ -122,10 +122,11 @@ pub(super) struct NodeCalls {
     /// Whether the server counts failed calls.
     pub(super) has_failure_counts: bool,
     pub(super) failure: Option<SourceFailure>,
-    /// The reading before the last one, if `MIGRATE` has succeeded between the two.
+    /// The time of the previous reading, if a `MIGRATE` has succeeded between it and the last reading.
     pub(super) succeeded_after: Option<MonotonicTime>,
     pub(super) refusal: Option<Refusal>,
-    /// The last reading that showed a command which a source sends. Other clients can cause this sign and the next three, too.
+    /// The last reading that showed a `SELECT` or `RESTORE-ASKING`, as a source sends them. Like the next three fields, this can also be
+    /// caused by other clients.
     pub(super) reached_at: Option<MonotonicTime>,
     /// The last reading that showed a failed login.
     pub(super) failed_login_at: Option<MonotonicTime>,
@@ -136,7 +137,7 @@ pub(super) struct NodeCalls {
 }
 
 impl NodeCalls {
-    /// Adds a reply to INFO. It gives a reading unless its counts by command are those of an earlier poll.
+    /// Adds a reply to INFO. A new reading is taken only if INFO commandstats was read again since the last reading.
     pub(super) fn update(&mut self, snapshot: &NodeSnapshot, now: MonotonicTime) {
         self.readings.follow(snapshot);
         let has_new_counts =

@@ -38,7 +38,7 @@ pub enum MigrateError {
     Unexplained,
 }
 
-/// The cause of a failure that was seen at this time. `is_importing` is whether the target shows the slots as open.
+/// Finds the cause of a failed `MIGRATE` that was seen in the poll `at`. `is_importing` is whether the target shows the slots as importing.
 pub(super) fn find_cause(
     failure: &SourceFailure,
     at: MonotonicTime,
@@ -56,7 +56,8 @@ pub(super) fn find_cause(
 fn explain_missing_reply(failure: &SourceFailure, at: MonotonicTime, target: &NodeCalls) -> MigrateError {
     let is_reached =
         target.reached_at.is_some_and(|reached| failure.after.is_none_or(|after| reached > after));
-    // If the counts cover the whole life of the process, earlier successful calls explain what the target has received.
+    // Commands on the target prove that the failed call arrived, unless the counts go back to the start of the process and include
+    // successful calls, which may have sent these commands.
     let is_proof = failure.after.is_some() || !failure.has_successes;
     if is_reached && is_proof {
         MigrateError::TimedOut
@@ -68,7 +69,7 @@ fn explain_missing_reply(failure: &SourceFailure, at: MonotonicTime, target: &No
 }
 
 fn explain_refusal(failure: &SourceFailure, target: &NodeCalls, is_importing: bool) -> MigrateError {
-    // The target can be read a moment after the source, and so show an error one reading earlier.
+    // The target may be read a moment after the source, and so show the error one reading earlier. That reading counts, too.
     let is_recent =
         |at: Option<MonotonicTime>| at.is_some_and(|at| failure.after.is_none_or(|after| at >= after));
     let lacks_login = is_recent(target.missing_login_at);
@@ -76,7 +77,7 @@ fn explain_refusal(failure: &SourceFailure, target: &NodeCalls, is_importing: bo
 
     match refusal {
         Some(refusal) => explain_refused_keys(refusal, lacks_login, is_importing),
-        // Without a login, the target closes the connection at a value of more than 16 kB.
+        // No refused key is counted here, because the target closes a connection without a login at a value of more than 16 kB.
         None if lacks_login => MigrateError::LoginFailed,
         None if !is_importing => MigrateError::NotImporting,
         None if is_recent(target.missing_database_at) => MigrateError::MissingDatabase,
@@ -85,8 +86,8 @@ fn explain_refusal(failure: &SourceFailure, target: &NodeCalls, is_importing: bo
     }
 }
 
-/// Finds why the target has refused keys, from its error codes. These include the errors of applications. So a state that refuses all
-/// writes outranks a code that concerns one client.
+/// Finds why the target has refused keys, from its error codes. The codes also include errors of applications, so a code that affects all
+/// writes, such as `OOM`, is preferred to one that may concern another client, such as `NOPERM`.
 fn explain_refused_keys(refusal: &Refusal, lacks_login: bool, is_importing: bool) -> MigrateError {
     let has = |code: &str| refusal.codes.contains(&code);
     let state = REPORTED_ELSEWHERE.into_iter().find(|code| has(code));

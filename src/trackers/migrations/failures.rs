@@ -16,7 +16,7 @@ use rce_cluster::model::time::MonotonicTime;
 /// The source and the target of a migration.
 type Ends = (NodeId, NodeId);
 
-/// Seconds after a failure in which a busy target may still run the commands that it has received.
+/// Seconds after a failure in which its cause may still be revised, because a busy target may run the received commands late.
 const SETTLING_SECONDS: f64 = 30.0;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -24,9 +24,9 @@ pub struct FailedMigrate {
     pub error: MigrateError,
     /// The poll that has shown the failure.
     pub at: MonotonicTime,
-    /// Whether the failure happened shortly before the poll at `at`. Otherwise it can be from an earlier migration.
+    /// Whether the failure is known to have happened just before the poll `at`. If not, it may be from an earlier migration.
     pub is_dated: bool,
-    /// Whether the cause is final, because later counts of the target are about other calls.
+    /// Whether the cause is final: the target was read more than `SETTLING_SECONDS` after the failure.
     is_settled: bool,
 }
 
@@ -39,7 +39,7 @@ pub enum MigrateCalls {
     Stopped,
 }
 
-/// The calls of the open migrations by source and target. A migration is missing if the counters of its source are unknown.
+/// What `MIGRATE` has done in each open migration, by source and target. A migration is missing if the counters of its source are unknown.
 #[derive(Clone, Debug, Default)]
 pub struct CallsByMigration(pub BTreeMap<Ends, MigrateCalls>);
 
@@ -52,7 +52,7 @@ pub(crate) struct MigrateTracker {
 }
 
 impl MigrateTracker {
-    /// Adds a view with its open migrations.
+    /// Adds a view, and returns what `MIGRATE` has done in each of the `open` migrations.
     pub(crate) fn update(&mut self, view: &ClusterView, open: &[OpenMigration]) -> CallsByMigration {
         self.nodes.retain(|id, _| view.member(*id).is_some());
         for node in view.replying_nodes() {
@@ -80,8 +80,8 @@ impl MigrateTracker {
         CallsByMigration(calls)
     }
 
-    /// Finds a failure since the slots were opened. Returns it only if it is newer than the remembered failure, or if the target has
-    /// shown more about it.
+    /// Finds a failed `MIGRATE` since the slots were opened. If a failure is already remembered, returns only a newer one, or the same one
+    /// with a revised cause while that is not final.
     fn find_new_failure(
         &self,
         view: &ClusterView,
@@ -128,7 +128,7 @@ fn was_any_open_at(slots: &[&OpenMigration], at: MonotonicTime) -> bool {
     slots.iter().any(|slot| slot.started_at.is_none_or(|started_at| started_at <= at))
 }
 
-/// Whether the target shows a slot of the source as open, or does not reply.
+/// Whether the target shows a slot as importing from the source. Also true if the target does not reply.
 fn is_importing(view: &ClusterView, (source, target): Ends) -> bool {
     let reply = view.member(target).and_then(|target| target.cluster_nodes());
     reply.is_none_or(|reply| reply.open_slots.iter().any(|open| open.peer == source))

@@ -1,8 +1,8 @@
 //! Detects whether open slot migrations make progress, and since when each has been open. Reported by
 //! `migration_stalled` and `migration_slow`.
 //!
-//! Keys also leave a slot when they expire, are evicted or are deleted. So a migration by SETSLOT has only made progress as far as
-//! its source has sent keys and its target has stored some, too.
+//! Keys also leave a slot when they expire, are evicted or are deleted. So fewer keys count as progress of a migration by SETSLOT only if
+//! the source has also sent keys, and the target has stored some.
 
 use std::collections::BTreeMap;
 
@@ -18,14 +18,14 @@ use rce_cluster::model::time::MonotonicTime;
 /// known, the target identifies the migration, or else the source.
 type MigrationKey = (MigrationMechanism, Option<u16>, Option<NodeId>);
 
-/// Longest time between two polls, in seconds, after which equal numbers of keys count as no progress. After a longer pause
-/// of the exporter, new keys may have been written in the place of the keys that moved.
+/// If a migration was not observed for longer than this many seconds, it is assumed to have made progress. An unchanged number of keys then
+/// proves nothing, because new keys may have replaced those that moved.
 const MAX_PAUSE: f64 = 300.0;
 
 /// Seconds for which a source keeps an idle connection of `MIGRATE` open.
 const SOCKET_SECONDS: f64 = 10.0;
 
-/// The last poll that has shown each sign of moving keys. The counters can show one move in different polls.
+/// For each of the three signs that keys move, the last poll that showed it. The signs of one move can appear in different polls.
 #[derive(Clone, Copy, Debug, Default)]
 struct MoveSigns {
     /// The slot had fewer keys than before.
@@ -174,7 +174,8 @@ fn count_successes(view: &ClusterView, id: Option<NodeId>, command: &str) -> Opt
     counts.has_failures().then(|| counts.find(command).unwrap_or_default().count_successes())
 }
 
-/// Stores a counter if it is known, and returns whether it has grown; `None` unless both values are comparable.
+/// Stores the value `now` of a counter in `last`, and returns whether it has grown; `None` if a value is unknown or the counter has gone
+/// down.
 fn follow_counter(last: &mut Option<u64>, now: Option<u64>) -> Option<bool> {
     let before = last.replace(now?)?;
     Some(measure_growth(now?, before)? > 0)
@@ -186,8 +187,8 @@ fn has_decreased(first: Option<u64>, second: Option<u64>) -> bool {
     matches!((first, second), (Some(first), Some(second)) if second < first)
 }
 
-/// Updates the last status of each atomic migration that is in any log, by name, as reported by the node that knows why it
-/// ended. That node loses its log when it is restarted.
+/// Updates the last status of each atomic migration in the nodes' migration logs, by name. The status is taken from the node that knows why
+/// the migration ended. It is remembered here because that node loses its log when it restarts.
 pub(crate) fn update_statuses(statuses: &mut BTreeMap<String, MigrationStatus>, view: &ClusterView) {
     let mut previous = std::mem::take(statuses);
     for entry in view.snapshots().flat_map(|snapshot| snapshot.migration_log.iter().flatten()) {

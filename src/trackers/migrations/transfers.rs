@@ -1,9 +1,10 @@
 //! Measures how fast slots move from one node to another, and how much is left. Shown as progress of migrations.
 //!
-//! By SETSLOT, the keys of a slot leave the source one after the other: they are counted while the slot is open in two polls.
-//! Most slots are open for milliseconds, so those that changed their owner between two polls count with the mean number of
-//! keys per slot of the source. By atomic migrations, the target counts the received bytes, and all slots change their owner
-//! at the end.
+//! With SETSLOT, the keys leave the source one after the other. If a slot is open in two polls, the fall in its keys has moved. Most slots
+//! are open for only milliseconds, so a slot that changed its owner between two polls counts with the source's mean number of keys per
+//! slot.
+//!
+//! With atomic migrations, the target counts the received bytes, and all slots change their owner at the end.
 
 pub(super) mod facts;
 
@@ -20,10 +21,10 @@ use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::slots::SlotSet;
 use rce_cluster::model::time::MonotonicTime;
 
-/// Largest share that is shown as done while slots are still open: the total is an estimate.
+/// The largest share of an atomic migration that is shown as done while it runs. It is below 100 % because the total is an estimate.
 const MAX_DONE_RATIO: f64 = 0.99;
 
-/// Number of reshards that are kept.
+/// The most reshards that are remembered. The oldest is dropped first.
 const MAX_RESHARDS: usize = 128;
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -32,14 +33,14 @@ struct MovedData {
     bytes: f64,
 }
 
-/// How far the open slots of a transfer are. Each figure is `None` if it cannot be estimated.
+/// The progress of the open slots of a transfer. Each figure is `None` if it cannot be estimated.
 #[derive(Clone, Copy, Debug, Default)]
 struct Completion {
     done_ratio: Option<f64>,
     seconds_left: Option<f64>,
 }
 
-/// Keys and bytes that have moved until some time.
+/// The keys and bytes that a transfer has moved in total up to the time `at`.
 #[derive(Clone, Copy, Debug)]
 struct TransferSample {
     at: MonotonicTime,
@@ -71,8 +72,8 @@ pub(crate) struct SlotTransferTracker {
 }
 
 impl SlotTransferTracker {
-    /// Adds a view and returns the transfers that are in progress: between nodes with open slots, or with slots that changed
-    /// their owner since the previous view.
+    /// Adds a view, and returns one transfer for each pair of source and target that has open slots, or whose slots changed their owner
+    /// since the previous view.
     pub(crate) fn update(
         &mut self,
         view: &ClusterView,
@@ -156,8 +157,8 @@ fn find_moved_slots(previous: &ClusterView, view: &ClusterView) -> BTreeMap<(Nod
 
         let gained = target.slots.difference(&before.slots);
         for source in previous.primaries() {
-            // The slots of the source are taken from the target's table. A source that was queried later than the target had already
-            // given away more slots.
+            // The slots of the source are taken from the node table of the target. The source may have been queried later than the target,
+            // and would then show that it had already given away more slots.
             let owned = before.row_of(source.id).map_or(&source.slots, |row| &row.slots);
             let slots = owned.intersection(&gained);
             if !slots.is_empty() && source.id != target.id && before.primary != Some(source.id) {
@@ -185,7 +186,7 @@ impl TransferStep<'_> {
         self.open.iter().any(|migration| migration.mechanism == MigrationMechanism::Atomic)
     }
 
-    /// The source before this step, when it still had the slots that have moved since.
+    /// The source in the previous view, when it still had the slots that have moved since.
     fn source_before(&self) -> Option<&Member> {
         self.previous.unwrap_or(self.view).member(self.source)
     }
@@ -197,7 +198,8 @@ impl TransferStep<'_> {
         Some(snapshot.dataset_memory()? as f64 / keys as f64)
     }
 
-    /// Keys in the slots that changed their owner: as counted in the previous poll, else the mean of the source.
+    /// Estimates the keys in the slots that changed their owner. A slot has the keys that the previous poll counted in it, or else the
+    /// source's mean number of keys per slot.
     fn moved_keys(&self) -> f64 {
         let Some(source) = self.source_before() else { return 0.0 };
         let Some(snapshot) = &source.snapshot else { return 0.0 };
@@ -216,7 +218,7 @@ impl TransferStep<'_> {
         counted_keys + mean * f64::from(self.moved.len().saturating_sub(counted_slots))
     }
 
-    /// The keys that a view shows on the source in each slot that is open now; `None` if the source was not queried.
+    /// Returns how many keys the source has in `view`, in each slot that is open now; `None` if the source was not queried.
     fn count_open_slots(&self, view: &ClusterView) -> Option<BTreeMap<u16, u64>> {
         let open = SlotSet::union_of(self.open.iter().map(|migration| &migration.slots));
         let counts = &view.member(self.source)?.snapshot.as_ref()?.slot_key_counts;
@@ -242,7 +244,7 @@ impl TransferStep<'_> {
         Some(bytes as f64 / self.sources_of_target.max(1) as f64)
     }
 
-    /// Size of the data in the slots of open atomic migrations. The data stays at the source until the end.
+    /// Estimates the bytes in the slots of open atomic migrations. This is the total size, because the source keeps all data until the end.
     fn atomic_bytes(&self) -> Option<f64> {
         let source = self.view.member(self.source)?;
         let mean = source.keys()? as f64 / f64::from(source.slots.len().max(1));
@@ -329,7 +331,7 @@ impl RunningTransfer {
         Some(MovedData { keys: (last.keys - first.keys) / span, bytes: (last.bytes - first.bytes) / span })
     }
 
-    /// Estimates how far the atomic migrations are. The `rate` is in bytes per second.
+    /// Estimates the share that is done and the time left for atomic migrations. `rate` is in bytes per second.
     fn atomic_progress(&mut self, step: &TransferStep<'_>, rate: Option<f64>) -> Completion {
         if self.earlier_bytes.is_none() {
             // The migration began before the exporter started, so it is assumed to have had its present speed all along.
@@ -349,7 +351,8 @@ impl RunningTransfer {
         Completion { done_ratio: Some((moved / total).min(MAX_DONE_RATIO)), seconds_left }
     }
 
-    /// Estimates how far the slots are that SETSLOT has opened, if any was open in an earlier poll. The `rate` is in keys per second.
+    /// Estimates the share that is done and the time left for the slots that SETSLOT has opened. There is no estimate unless one of them
+    /// was already open in an earlier poll. `rate` is in keys per second.
     fn setslot_progress(&mut self, step: &TransferStep<'_>, rate: Option<f64>) -> Completion {
         let Some(open) = step.count_open_slots(step.view) else { return Completion::default() };
 

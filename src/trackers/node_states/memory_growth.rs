@@ -1,5 +1,5 @@
-//! What a primary held before its memory grew, however slowly. The memory is compared with its lowest earlier size, however long ago that
-//! was, so slow growth shows, too.
+//! Remembers the memory and the keys of a primary from before its memory grew. The memory is compared with its lowest earlier size, however
+//! long ago that was, so that slow growth shows, too.
 
 use rce_cluster::model::eviction::Eviction;
 use rce_cluster::model::replying_node::Node;
@@ -20,7 +20,8 @@ pub struct Contents {
     pub buffers: u64,
     pub keys: u64,
     pub keys_without_ttl: u64,
-    /// The used memory. Under a `volatile-*` policy only what cannot be evicted, because that still grows when the node is full.
+    /// The size whose growth is tracked: the used memory. Under a `volatile-*` policy, it is only the part that cannot be evicted, because
+    /// that part still grows when the node is full.
     pub size: f64,
 }
 

@@ -1,17 +1,17 @@
-//! Detects that the memory of a primary has grown suddenly. More memory then helps only until the same writer has filled that, too.
+//! Detects that the memory of a primary has grown suddenly. Adding memory then helps only until the same client has filled that, too.
 
 use std::time::Duration;
 
 use rce_cluster::model::cluster_view::Member;
 use rce_cluster::model::time::MonotonicTime;
 
-/// The memory is compared with its lowest value in this period and the one before it.
+/// The used memory is compared with its lowest value in the current and the previous period of this length.
 const PERIOD: Duration = Duration::from_secs(300);
 
-/// How long a surge counts while its memory stays in use.
+/// How long a surge is remembered, if the memory does not fall again.
 const MAX_AGE: Duration = Duration::from_secs(3600);
 
-/// The share of the used memory that must be new.
+/// Growth counts as a surge if more than this share of the used memory is new.
 const NEW_SHARE: f64 = 0.25;
 
 /// The lowest `used_memory` in the previous and in the present [`PERIOD`], in bytes.

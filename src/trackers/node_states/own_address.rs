@@ -1,5 +1,5 @@
-//! The address at which a node last replied while it called itself by that address. A server reads its own address from its
-//! `nodes.conf`, so after a restart at a new address it keeps the old one. Reported by `address_lost`.
+//! Detects a node that still reports its old address as its own after a restart at a new address. That happens because a server reads its
+//! own address from its `nodes.conf`. Reported by `address_lost`.
 
 use serde::{Deserialize, Serialize};
 
@@ -7,7 +7,7 @@ use crate::counters::Process;
 use rce_cluster::model::address::Address;
 use rce_cluster::model::cluster_view::Member;
 
-/// An address at which a node has replied while it called itself by that address.
+/// An address that a node has reported as its own, and at which it has also replied.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct OwnAddress {
     address: Address,
@@ -15,7 +15,8 @@ pub(super) struct OwnAddress {
     process: Process,
 }
 
-/// Adds a poll. Returns whether the node still calls itself by an address at which only an earlier process has replied.
+/// Updates the `known` address with this poll. Returns whether the node reports an outdated address as its own: one at which it replied
+/// before a restart, but not since.
 pub(super) fn update_own_address(known: &mut Option<OwnAddress>, member: &Member) -> bool {
     let own = member.own_row().and_then(|row| row.address.as_ref());
     let Some((own, snapshot)) = own.zip(member.snapshot_with_info()) else { return false };

@@ -1,4 +1,4 @@
-//! The times of saves that state files up to version 0.9.0 have. They are a part of the format, and no decision uses them.
+//! The times of RDB saves, as state files up to version 0.9.0 store them. They are kept only as a part of the file format.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,4 +1,4 @@
-//! What a node was doing at its last reply before it fell silent. Each finding about a silent node, and about its failover, names it.
+//! Remembers what a node was doing at its last reply before it fell silent. Findings about a silent node or its failover mention this.
 
 use serde::{Deserialize, Serialize};
 
@@ -12,13 +12,13 @@ use rce_cluster::model::migration::OpenMigration;
 use rce_cluster::model::replying_node::Node;
 use rce_cluster::model::time::MonotonicTime;
 
-/// Seconds from which a call is long.
+/// A command counts as long if its calls take at least this many seconds on average.
 const LONG_CALL: f64 = 0.5;
 
-/// Seconds for which a command that has blocked a node counts as its work.
+/// For this many seconds after a command has blocked a node, the node still counts as running long commands.
 const RECENT_STALL: f64 = 60.0;
 
-/// Something that a node does, and that can explain why it stops replying, or what it loses then.
+/// An activity of a node that can explain why it stops replying, or what is lost when it does.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Work {
@@ -26,7 +26,7 @@ pub enum Work {
     /// The node loads its keys from its files.
     Loading,
     Script,
-    /// The node runs long commands. The text is the name of the command as people write it.
+    /// The node runs long commands. The text is the name of the command, formatted for display.
     LongCommands(String),
     /// The node takes writes, and none of its replicas acknowledges them.
     UnreplicatedWrites,
@@ -36,7 +36,7 @@ pub enum Work {
 }
 
 impl Work {
-    /// The work that a single reply shows.
+    /// Finds the activity that one reply shows without any history: receiving a full sync, loading, or running a child process.
     pub(crate) fn from_reply(node: Node<'_>) -> Option<Self> {
         if node.text("master_sync_in_progress") == Some("1") {
             return Some(Self::ReceivingSync);
@@ -52,12 +52,12 @@ impl Work {
 pub(crate) struct WorkFacts<'a> {
     pub(crate) previous: &'a PreviousPoll,
     pub(crate) migrations: &'a [OpenMigration],
-    /// By index of the member.
+    /// The load of each member, by its index.
     pub(crate) loads: &'a [NodeLoad],
     pub(crate) stalls: &'a [Stall],
 }
 
-/// The work of one node, each with the time of the poll that showed it.
+/// What one node was doing at its last reply and before its last silence, each with the time of the poll that showed it.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct LastWork {
     #[serde(default, skip_serializing_if = "Option::is_none")]

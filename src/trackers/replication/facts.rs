@@ -1,17 +1,17 @@
 //! What the lag of a replica consists of, and how it develops.
 
-/// The parts and the course of the lag of a replica whose link is up.
+/// Details of the lag of a replica whose link is up: where the missing bytes are, and how the lag develops.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct LagDetails {
     /// Bytes that the replica has not received; `None` if it does not reply, or does not report `slave_read_repl_offset`.
     pub unreceived: Option<u64>,
     /// Bytes that the replica has received and not applied. The lag is the sum of these bytes and `unreceived`.
     pub unapplied: Option<u64>,
-    /// Seconds for which a write has certainly been missing while the link was up. In contrast, the age of a lag is an estimate,
-    /// which can be too high by the time between two polls.
+    /// A lower bound for the age of the lag: the seconds for which a write has certainly been missing while the link was up. The age in
+    /// `ReplicationLag` is an estimate, which can be too high by the time between two polls.
     pub min_seconds: f64,
-    /// Bytes from the offset of the replica to the next offset that a poll has read on the primary. That offset is the end of a
-    /// write, so the first missing write is no larger than this.
+    /// An upper bound for the size of the first write that the replica lacks, in bytes. It is the distance from the replica's offset to the
+    /// next higher offset that a poll has read on the primary, because each such offset is the end of a write.
     pub max_next_write: u64,
     /// Whether the replica has applied nothing since the previous poll, although a write was missing then.
     pub has_stopped_applying: bool,
@@ -21,9 +21,9 @@ pub struct LagDetails {
     pub is_after_link_loss: bool,
     /// The rates of the replication stream; `None` in the first poll.
     pub rates: Option<StreamRates>,
-    /// Bytes per second that were written when the replica last kept up.
+    /// The write rate of the primary when the replica last kept up, in bytes per second.
     pub written_before: Option<f64>,
-    /// Seconds of the fastest reply of the replica, and of its primary, in the time that `rates` covers.
+    /// The shortest response times of the replica and of its primary, in seconds, in the time that `rates` covers.
     pub fastest_replies: Option<(f64, f64)>,
     /// Whether the replica has waited more than 2 s for the disk of its AOF, in the time that `rates` covers.
     pub has_delayed_fsyncs: bool,
@@ -36,14 +36,14 @@ impl LagDetails {
     }
 }
 
-/// How a replica approaches the data of its primary, in a full sync or by working off its lag.
+/// Whether a replica is catching up with its primary, in a full sync or by reducing its lag.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Pace {
-    /// The work goes on. `seconds_left` assumes the present rate, and is `None` until there is a rate.
+    /// The replica makes progress. `seconds_left` assumes the present rate, and is `None` until there is a rate.
     Advancing { seconds_left: Option<f64> },
-    /// The counter of the work has stood still for `seconds`.
+    /// The counter that shows the progress has not changed for `seconds`.
     Stalled { seconds: f64 },
-    /// No counter shows progress.
+    /// The server reports no counter from which progress could be seen.
     Unmeasured,
 }
 
@@ -58,15 +58,15 @@ pub struct StreamRates {
 }
 
 impl StreamRates {
-    /// Share of a rate by which two rates can differ through measuring alone.
+    /// Two rates count as equal if they differ by at most this share, which can be an error of measurement.
     const NOISE: f64 = 0.03;
 
-    /// Growth of the lag; negative if it shrinks.
+    /// Bytes per second by which the lag grows; negative if it shrinks.
     pub fn lag_growth(&self) -> f64 {
         self.excess_over(self.applied)
     }
 
-    /// Growth of what waits on the primary; negative if it shrinks.
+    /// Bytes per second by which the data grows that the replica has not received yet; negative if it shrinks.
     pub fn queue_growth(&self) -> f64 {
         self.excess_over(self.received)
     }

@@ -4,8 +4,8 @@
 //! A handover can cause a full sync, too. A replica of Redis that is promoted again too soon steps back at once with a new
 //! replication id, and its primary refuses the partial sync. `slots_interrupted` reports handovers that are repeated.
 //!
-//! Servers also count the syncs of backup tools. So a sync counts only if a replica may have caused it: its link was not seen to be
-//! up before and afterwards, or the primary has refused a partial sync, for which a replica asks after a short break.
+//! Servers also count the syncs of backup tools. So a sync counts only if a replica may have caused it. Either the link of a replica was
+//! not up in both polls, or the primary has refused a partial sync, which a replica requests after a short break.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -40,8 +40,8 @@ struct SyncReading {
 }
 
 impl SyncReading {
-    /// Returns the time since the last reply before a restart, and the counters with which the new process began. They are needed
-    /// because replicas may have synced before the first poll of that process.
+    /// Returns the span since the last reply before a restart, and a reading with the counters at 0. The first reply of the new process is
+    /// compared with it, because replicas may have synced before that reply.
     fn before_start(restart: &Restart) -> (Span, Self) {
         let polled_at = restart.last_seen.at;
         let span = Span { seconds: restart.seen_at.seconds_since(polled_at), was_reset: true };
@@ -57,7 +57,7 @@ impl SyncReading {
     }
 }
 
-/// Whether a replica can still explain a full sync.
+/// What is remembered of a replica to decide whether its next full sync is expected.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 struct ReplicaState {
     #[serde(rename = "run_id", with = "as_run_id_text")]
@@ -73,8 +73,8 @@ struct ReplicaState {
 }
 
 impl ReplicaState {
-    /// Whether the replica explains a full sync. Each change explains one, but restarts only one per hour: a replica that
-    /// crashes again and again is no rolling restart.
+    /// Returns whether a full sync is expected for this replica, and if so, uses up that expectation. Joining or changing the primary
+    /// explains one full sync. Restarts explain only one per hour, so that a replica in a crash loop is reported.
     fn explain_full_sync(&mut self, now: MonotonicTime) -> bool {
         let has_explained = self.restart_explained_at.is_some_and(|at| now.seconds_since(at) < MAX_SYNC_AGE);
         if self.new_since.is_none() || (self.is_restarted && has_explained) {
@@ -111,8 +111,8 @@ impl FullSyncTracker {
         }
 
         for member in view.members.iter().filter(|member| member.is_link_up()) {
-            // In the poll that shows its new primary, the link may still be that to the old one. A primary that does not reply
-            // shows the full sync later.
+            // A replica whose link is up expects no further full sync, with two exceptions. In the poll that first shows its new primary,
+            // the link may still be to the old one. And a primary that does not reply reports the full sync later.
             if let Some(replica) = self.replicas.get_mut(&member.id)
                 && view.primary_of(member).is_none_or(|primary| primary.info().is_some())
                 && replica.new_since.is_some_and(|since| since < view.polled_at)
@@ -127,7 +127,7 @@ impl FullSyncTracker {
         self.full_syncs.clone()
     }
 
-    /// Lets each replica of a restarted primary explain a full sync, unless that primary has restarted before in the last hour.
+    /// Expects one full sync for each replica of a restarted primary, unless that primary has already restarted in the last hour.
     fn add_restart_of_primary(&mut self, view: &ClusterView, restart: &Restart, restarts: &[Restart]) {
         let recent = restarts.iter().filter(|it| view.polled_at.seconds_since(it.seen_at) < MAX_SYNC_AGE);
         if recent.filter(|it| it.node == restart.node && it.last_seen.was_owner).count() > 1 {
@@ -180,7 +180,8 @@ impl FullSyncTracker {
         if (count > 0 || buffer_disconnections > 0) && span.seconds < MAX_SYNC_AGE {
             let mut expected = self.count_expected(view, member, count);
             if buffer_disconnections == 0 && has_handover_since(view, member, handovers, before.polled_at) {
-                // A replica that could not load the previous sync asks for no partial one.
+                // Only syncs after a refused partial sync are put down to the handover. A replica that failed to load the previous sync
+                // requests no partial sync, so its retries stay unexpected.
                 expected = expected.max(count.min(refused.unwrap_or(0)));
             }
 
@@ -195,7 +196,7 @@ impl FullSyncTracker {
         }
     }
 
-    /// Whether a replica may have had a full sync since the `last` poll without asking for a partial one.
+    /// Whether a replica may have had a full sync since the `last` poll without requesting a partial sync first.
     fn may_have_synced(&self, view: &ClusterView, last: &ClusterView, replica: &Member) -> bool {
         let Some(before) = last.member(replica.id) else { return true };
         let is_new = self.replicas.get(&replica.id).is_some_and(|known| known.new_since.is_some());
@@ -222,7 +223,7 @@ impl FullSyncTracker {
 
         replica.is_restarted = replica.primary == primary;
         if !replica.is_restarted {
-            // Roles change in each rolling restart, but not when a replica crashes.
+            // A new primary lifts the limit of one restart per hour, because roles change in a rolling restart, but not in a crash loop.
             replica.restart_explained_at = None;
         }
         replica.primary = primary;
@@ -243,7 +244,7 @@ impl FullSyncTracker {
         }
     }
 
-    /// How many of the `count` full syncs of this primary its new replicas explain.
+    /// Counts how many of the `count` full syncs of this primary are expected because of its new replicas.
     fn count_expected(&mut self, view: &ClusterView, primary: &Member, count: u64) -> u64 {
         let mut expected = 0;
         for follower in view.followers(primary.id) {
@@ -258,7 +259,7 @@ impl FullSyncTracker {
     }
 }
 
-/// Whether the poll at this time, or a later one, has shown a request for a handover in the shard of a node.
+/// Whether a poll at `since` or later has shown a request for a handover in the shard of `member`.
 fn has_handover_since(
     view: &ClusterView,
     member: &Member,
@@ -280,8 +281,8 @@ pub struct FullSyncs {
     pub shard: Arc<str>,
     /// Number of full syncs: growth of INFO `sync_full`, without those of backup tools.
     pub count: u64,
-    /// How many of the full syncs were to be expected, because a replica had just joined, restarted or changed its primary: a rolling
-    /// restart is not a loop. Each replica explains at most one per hour. Those that follow a request for a handover are expected, too.
+    /// How many of the full syncs were expected, because a replica had just joined, restarted or changed its primary, or because a handover
+    /// was requested. The restarts of one replica explain at most one full sync per hour.
     pub expected: u64,
     /// Number of connections closed because of their output buffer: growth of INFO
     /// `client_output_buffer_limit_disconnections`. Clients of any kind count; a replica among them returns with a full

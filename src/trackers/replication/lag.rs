@@ -83,7 +83,7 @@ impl ReplicationTracker {
         view.members.iter().map(|member| self.offsets.get(&member.id)?.rate()).collect()
     }
 
-    /// The write rate of each member, by its index. A rate keeps its value while the measured rate changes little.
+    /// The write rate of each member, by its index, updated only when the measured rate differs from it by more than 15 %.
     pub(crate) fn settled_write_rates(&self, view: &ClusterView) -> Vec<Option<f64>> {
         view.members.iter().map(|member| self.offsets.get(&member.id)?.settled_rate).collect()
     }
@@ -176,7 +176,7 @@ impl ReplicationTracker {
     }
 }
 
-/// Whether a replica reports that its link is down. If it does not reply: whether its primary shows it in a full sync.
+/// Whether a replica reports that its link is down. For a replica that does not reply, whether its primary shows it in a full sync.
 fn is_link_down(view: &ClusterView, replica: &Member) -> bool {
     match replica.link() {
         Some(link) => !link.up,
@@ -242,7 +242,7 @@ impl std::fmt::Display for ReplicationLag {
 pub enum LagSource {
     /// From the replica's own offset in this poll.
     ReplicaOffset,
-    /// The replica does not reply: from its last known offset, which is the higher one of its last reply and the
-    /// primary's `slaveN` line. It may have advanced since, so the lag is an upper bound.
+    /// From the last known offset of a replica that does not reply: the higher of the offsets in its last reply and in the primary's
+    /// `slaveN` line. The replica may have advanced since, so the lag is an upper bound.
     LastKnownOffset,
 }

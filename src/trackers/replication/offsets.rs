@@ -8,7 +8,7 @@ use rce_cluster::model::time::MonotonicTime;
 /// Samples kept per node: ten minutes at the default poll interval.
 const MAX_SAMPLES: usize = 120;
 
-/// Share by which the write rate must differ from the settled one to replace it.
+/// `settled_rate` is updated when the measured write rate differs from it by more than this share.
 const SETTLED_TOLERANCE: f64 = 0.15;
 
 #[derive(Clone, Copy, Debug)]
@@ -22,7 +22,8 @@ pub(super) struct OffsetSample {
 pub(super) struct OffsetSeries {
     pub(super) replid: String,
     samples: VecDeque<OffsetSample>,
-    /// The lowest offset of a replica whose age was known in the last poll.
+    /// The lowest offset among this node's replicas in the last poll, of those that the samples reach back to. `push` keeps the samples
+    /// around it.
     pub(super) replica_offset: Option<u64>,
     /// A rate that was measured lately and is close to the present one. This rate changes rarely, so a comparison with a limit does not
     /// flap.
@@ -65,7 +66,8 @@ impl OffsetSeries {
         Some((b.offset as f64 + rate * at.seconds_since(b.at)).max(a.offset as f64))
     }
 
-    /// Bytes per second over the last minute. A burst between two polls would not show how large a backlog has to be.
+    /// The write rate in bytes per second, over the last minute. It is averaged because a burst between two polls would overstate how large
+    /// the backlog has to be.
     pub(super) fn rate(&self) -> Option<f64> {
         let last = self.samples.back()?;
         let old = self.samples.iter().rfind(|sample| last.at.seconds_since(sample.at) >= RATE_WINDOW);
@@ -74,8 +76,8 @@ impl OffsetSeries {
         (span >= MIN_RATE_WINDOW).then(|| (last.offset - first.offset) as f64 / span)
     }
 
-    /// Finds the last time at which the node had this offset. An offset can last for hours without writes. For an offset before all
-    /// samples, it returns the time of the first sample.
+    /// Finds the last time at which the node had this offset. Without writes, a node keeps one offset for hours, so the first time would
+    /// overstate a lag. For an offset before all samples, it returns the time of the first sample.
     fn last_time_at(&self, offset: u64) -> Option<MonotonicTime> {
         let next =
             self.samples.iter().position(|sample| sample.offset > offset).unwrap_or(self.samples.len());

@@ -7,18 +7,19 @@ use super::offsets::{OffsetSample, OffsetSeries};
 use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::time::MonotonicTime;
 
-/// Rates are measured over 20 seconds. Polls start a little early or late.
+/// Seconds over which rates are measured: 20, less a tolerance for polls that start early.
 const WINDOW_SECONDS: f64 = 19.7;
-/// Shortest time that shows a rate, in seconds.
+/// The shortest time over which a rate is measured, in seconds.
 const MIN_SECONDS: f64 = 0.9;
-/// Age of a lag, in seconds, below which a replica keeps up.
+/// A replica counts as keeping up while its lag is below this many seconds.
 const KEEPS_UP_SECONDS: f64 = 1.0;
 
 /// Where a replica is in the replication stream in one poll.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct ReplicaPosition {
     at: MonotonicTime,
-    /// The earliest time at which the offsets can have been read. A busy exporter gets a reply long after that.
+    /// The earliest time at which the server can have read the offsets: the start of the query. A busy exporter handles the reply much
+    /// later.
     earliest: MonotonicTime,
     applied: u64,
     received: Option<u64>,
@@ -68,15 +69,16 @@ impl ReplicaPosition {
     }
 }
 
-/// One replica since its link came up, within one replication history.
+/// The progress of one replica since its link came up, within one replication history.
 #[derive(Clone, Debug, Default)]
 pub(super) struct ReplicaProgress {
     replid: String,
     /// The first poll that showed the link up.
     linked_at: MonotonicTime,
-    /// Oldest first.
+    /// The positions of the last 20 seconds, oldest first.
     positions: VecDeque<ReplicaPosition>,
-    /// The oldest offset of the primary that the replica has not reached. It is kept when the primary's series has dropped it.
+    /// The oldest sampled offset of the primary that the replica has not reached. It is copied here because the primary's series drops old
+    /// samples.
     first_missing: Option<OffsetSample>,
     is_after_link_loss: bool,
     written_before: Option<f64>,
@@ -126,7 +128,7 @@ impl ReplicaProgress {
         }
     }
 
-    /// Starts again after a failover, and after a restart of the replica between two polls.
+    /// Forgets the progress after a failover, or after a restart of the replica between two polls.
     fn follow_history(&mut self, now: &ReplicaPosition, primary: &OffsetSeries) {
         if let Some(last) = self.positions.back()
             && (self.replid != primary.replid || now.applied < last.applied)

@@ -1,6 +1,7 @@
 //! Measures whether the full sync of a replica makes progress, and when it will end. Reported by `replica_link_down`.
 //!
-//! Each phase of a full sync has its own counter of work. The age of a phase is no progress, because a hung process gets older, too.
+//! Each phase of a full sync has its own counter of work. The elapsed time of a phase is not used, because it also grows while the process
+//! hangs.
 
 use std::collections::VecDeque;
 
@@ -13,7 +14,7 @@ use rce_cluster::model::time::MonotonicTime;
 /// Seconds over which the rate of a phase is measured.
 const RATE_SECONDS: f64 = 60.0;
 
-/// Seconds for which a counter of bytes may stand still.
+/// A transfer or a load counts as stalled once its count of bytes has not changed for this many seconds.
 const MAX_BYTE_PAUSE: f64 = 10.0;
 
 /// A child process reports its progress only once per this many keys.
@@ -22,9 +23,9 @@ const KEYS_PER_REPORT: f64 = 1024.0;
 /// Bytes of memory that a child process writes per second on a very slow host.
 const SLOW_SAVE_RATE: f64 = 2e6;
 
-/// Seconds between two reports of a child process that are always allowed.
+/// A save never counts as stalled before its child process has reported no progress for this many seconds.
 const MIN_REPORT_PAUSE: f64 = 60.0;
-/// Seconds between two reports of a child process that are allowed for the largest keys.
+/// A save counts as stalled after this many seconds without reported progress, however large its keys are.
 const MAX_REPORT_PAUSE: f64 = 600.0;
 
 /// The phases of a full sync, in their order.
@@ -49,7 +50,7 @@ struct WorkReading {
     /// The work that is done so far; `None` if the server does not report it.
     done: Option<u64>,
     total: Option<u64>,
-    /// Seconds for which `done` may stand still.
+    /// Seconds for which `done` may stay the same before the phase counts as stalled.
     max_pause: f64,
     /// Seconds for which the server reports that `done` has stood still.
     reported_pause: f64,
@@ -86,7 +87,7 @@ impl SyncHistory {
         let replica = view.replying_node(member.id)?;
         let primary = member.primary.and_then(|id| view.replying_node(id));
         let Some(work) = read_work(view, replica, primary) else {
-            // A primary that misses a poll may still be saving.
+            // The phase is kept if the primary has missed this poll, because it may still be saving.
             if primary.is_some() {
                 self.running = None;
             }
@@ -164,7 +165,7 @@ fn may_have_missed_start(last: Option<&ClusterView>, replica: &Member) -> bool {
     last.member(replica.id).is_some_and(|before| before.query_error().is_some())
 }
 
-/// Reads the latest phase that the replies show.
+/// Finds the current phase of the full sync and its progress. If the replies show several phases, the latest counts.
 fn read_work(view: &ClusterView, replica: Node<'_>, primary: Option<Node<'_>>) -> Option<WorkReading> {
     let read_bytes = |phase, done, total_field| {
         let reported = replica.unsigned(total_field).filter(|total| *total > 0);
@@ -190,8 +191,8 @@ fn read_save(primary: Node<'_>) -> WorkReading {
     let done = primary.unsigned("current_save_keys_processed");
     let total = primary.unsigned("current_save_keys_total").filter(|total| *total > 0);
 
-    // A child process with 500 keys in 300 MB reports nothing until it ends, which may take 150 s. A child process without a counter
-    // never reports, either.
+    // Estimates the time between two progress reports. For example, a child process with 500 keys in 300 MB reports nothing until it ends,
+    // which may take 150 s. The same holds for a server without a counter of saved keys.
     let share_per_report = match (done, total) {
         (Some(_), Some(total)) => (KEYS_PER_REPORT / total as f64).min(1.0),
         _ => 1.0,
@@ -207,8 +208,8 @@ fn read_save(primary: Node<'_>) -> WorkReading {
     }
 }
 
-/// Estimates the bytes of a diskless sync, whose size the primary does not announce. The share of the keys that were sent gives far
-/// too much before the second report of the child process, so the memory of the primary is the upper limit.
+/// Estimates the bytes of a diskless sync, whose size the primary does not announce, by extrapolating from the keys sent so far. The result
+/// is capped at the memory of the primary, because it is far too high until the child process has reported twice.
 fn estimate_diskless_size(primary: Node<'_>, sent_bytes: u64) -> Option<u64> {
     let memory = primary.unsigned("used_memory")?;
     let sent_keys = primary.amount("current_save_keys_processed");

@@ -1,5 +1,5 @@
-//! Finds links that come back after each break, and still do not bring a replica forward. A single poll shows such a link as up or
-//! as down by chance. Reported by `replica_link_down`.
+//! Finds replication links that reconnect after each break, but never let the replica catch up. A single poll shows such a link as up or as
+//! down by chance. Reported by `replica_link_down`.
 //!
 //! A replica is *behind* while it has not received what its primary had written at the previous poll. Its link is then unstable if
 //! its primary accepts partial resyncs again and again, or if the link is up again and has carried nothing since it was down.
@@ -9,8 +9,8 @@ use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::node_snapshot::{NodeSnapshot, PrimaryLink};
 use rce_cluster::model::time::MonotonicTime;
 
-/// The partial resyncs that make a loop, beyond one for each replica. A primary counts those of all its replicas together. For example, a
-/// primary with 2 replicas must have accepted 4 partial resyncs in a row.
+/// Partial resyncs count as a loop once there are this many more than the primary has replicas, because it counts those of all replicas
+/// together. For example, a primary with 2 replicas must have accepted 4 partial resyncs in a row.
 const MIN_REPEATED_RESYNCS: u64 = 2;
 
 /// Seconds without a partial resync after which a loop has ended.
@@ -53,7 +53,7 @@ struct PrimaryReading {
 }
 
 impl LinkHistory {
-    /// Adds a poll, and returns the link of the replica if that is unstable.
+    /// Adds a poll, and returns the lag and the partial resyncs of the replica if its link is unstable.
     pub(crate) fn update(&mut self, view: &ClusterView, replica: &Member) -> Option<UnstableLink> {
         let own = replica.replication()?;
         let Some((primary, link)) = view.primary_of(replica).zip(replica.link()) else {

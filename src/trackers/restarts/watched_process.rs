@@ -1,4 +1,4 @@
-//! What a process has shown up to its last reply and since, and which sign of the cause that is if it ends.
+//! Watches one server process for signs that explain its end, so that a restart can be reported with a probable cause.
 //!
 //! | sign | probable cause |
 //! |---|---|
@@ -25,7 +25,7 @@ use rce_cluster::model::event_log::restart::{LastSeen, Restart, RestartSign};
 use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::time::MonotonicTime;
 
-/// The readings in which the growth of the memory shows.
+/// The window of readings over which the growth of the resident memory is measured.
 const MEMORY_WINDOW: Window = Window { seconds: RATE_WINDOW, spacing: 10.0 };
 
 /// Bytes by which the memory must grow within [`MEMORY_WINDOW`] to be a sign.
@@ -41,8 +41,8 @@ const MIN_LIMIT: f64 = 50e6;
 /// Share of the memory of its host from which a process is likely to be killed.
 const FULL_HOST_SHARE: f64 = 0.8;
 
-/// Seconds by which a new process may seem to be older than the last reply of the previous one. An even older one is a second server
-/// with the same id.
+/// A process with a known node id counts as a restart only if it started at most this many seconds before the last reply of the previous
+/// process. An older one is a second server with the same id.
 const MAX_OVERLAP: f64 = 60.0;
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -60,10 +60,10 @@ pub(super) struct WatchedProcess {
     label: Arc<str>,
     version: Option<Box<str>>,
     last_seen: LastSeen,
-    /// Whether the end of the process is still to be reported if a server with another id replies at its address. It is false if the
-    /// process has never shown its own id, because it may be that server.
+    /// Whether a restart is reported if a server with another node id replies at this address. It is false once that was reported, and
+    /// while the process has never shown its own id, because that server may then be this process.
     can_be_replaced: bool,
-    /// The sign of a cause in the last reply of the process.
+    /// The probable cause of a restart that the last reply of the process has shown, if any.
     sign: Option<RestartSign>,
     /// Whether another poll has followed the poll with the last reply of the process.
     was_polled_since: bool,
@@ -94,7 +94,7 @@ impl WatchedProcess {
         self.process.has_sent(snapshot)
     }
 
-    /// Forgets the sign if the exporter has paused since the last reply: the process may have run for long afterwards.
+    /// Forgets `sign` if the exporter has paused since the last reply, because the process may have run for long afterwards.
     pub(super) fn start_poll(&mut self, now: MonotonicTime, interval: Duration) {
         if !self.was_polled_since && now.duration_since(self.last_seen.at) > interval * MAX_POLL_INTERVALS {
             self.sign = None;
@@ -128,7 +128,7 @@ impl WatchedProcess {
             >= maxmemory.map_or(MIN_LIMIT, |it| it as f64 * MIN_LIMIT_SHARE)
     }
 
-    /// Adds the resident memory, and returns the sign that it may run out.
+    /// Adds a reading of the resident memory. Returns a sign if it nearly fills the host, or has grown fast.
     fn add_memory(&mut self, snapshot: &NodeSnapshot, memory: u64) -> Option<RestartSign> {
         self.memory.add(snapshot, snapshot.queried_at, memory, MEMORY_WINDOW);
         let host = snapshot.unsigned("total_system_memory").filter(|host| *host > 0);
@@ -150,7 +150,7 @@ impl WatchedProcess {
         if member.is_busy() || cause.is_missing_reply() {
             self.silence.blocked_polls = self.silence.blocked_polls.saturating_add(1);
         } else if cause == ErrorCause::ConnectTimeout {
-            // The open connection to a host that is gone has timed out, too.
+            // The host is gone, which also explains the earlier missing replies, so they do not count as a blocked process.
             self.silence = Silence { is_host_silent: view.is_flagged(member), ..Silence::default() };
         } else if cause == ErrorCause::ConnectionRefused {
             self.silence.has_ended = true;
@@ -194,8 +194,9 @@ impl WatchedProcess {
         Restart { node, label, new_id: None, seen_at: view.polled_at, last_seen, sign: self.find_sign() }
     }
 
-    /// Chooses the sign of the cause, from the last reply of the process or from its silence. A single missing reply counts least,
-    /// because the kernel needs seconds to end a large process, and a poll can fall into them by chance.
+    /// Chooses the probable cause of the restart, from the last reply of the process or from the polls that it missed. A single missed poll
+    /// counts only if there is no other sign, because the kernel needs seconds to end a large process, and a poll can fall into them by
+    /// chance.
     fn find_sign(&self) -> Option<RestartSign> {
         match (self.sign, self.silence.blocked_polls) {
             _ if self.silence.is_host_silent => Some(RestartSign::HostSilent),

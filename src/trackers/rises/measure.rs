@@ -1,4 +1,4 @@
-//! The values of the compared numbers between two replies, without what the exporter and replication cause.
+//! Measures the value of each signal between two replies of a node, leaving out what the exporter and replication cause.
 
 use std::collections::BTreeMap;
 
@@ -13,9 +13,9 @@ use rce_cluster::model::node_snapshot::command_counts::{CallField, CommandCounts
 use rce_cluster::model::node_snapshot::error_counts::ErrorCounts;
 use rce_cluster::model::watched_keys::key_commands::KeyCommand;
 
-/// Errors that follow from every failover or migration.
+/// Error codes that are ignored, because every failover or migration causes them.
 const LEFT_OUT_CODES: [&str; 3] = ["ASK", "CLUSTERDOWN", "MOVED"];
-/// Share of the floor of its scale below which a value counts as 0. That saves the memory for most commands.
+/// A command's time or calls count as 0 below this share of the floor of their scale. So most commands need no memory for peaks.
 const NEGLIGIBLE: f32 = 0.01;
 
 pub(super) struct Sample {
@@ -55,7 +55,7 @@ impl SignalReading {
         })
     }
 
-    /// Adds the values since an earlier reply.
+    /// Appends to `samples` the value of each field and the rate of each error since an `earlier` reply.
     pub(super) fn measure_since(&self, earlier: &Self, span: Span, samples: &mut Vec<Sample>) {
         for (index, field) in FIELDS.iter().enumerate().filter(|(index, _)| self.fields[*index] > 0) {
             let rate = span.rate(self.fields[index], earlier.fields[index]).unwrap_or(0.0) as f32;
@@ -123,7 +123,8 @@ pub(super) fn measure_commands(
     }
 }
 
-/// Removes the calls that can all be reads of watched keys. Each of those has one `ASKING`, and they rise on a node that gets the keys.
+/// Removes the samples of commands whose calls may all be exporters reading watched keys. Each such read comes with one `ASKING`, so the
+/// rate of `ASKING` is the limit. Otherwise these reads would show as a rise on a node that takes over the keys.
 pub(super) fn remove_samples_of_key_reads(samples: &mut Vec<Sample>) {
     let asking = samples.iter().find(|sample| find_key_command(sample) == Some(KeyCommand::Asking));
     let Some(reads) = asking.map(|sample| sample.value) else { return };
@@ -131,13 +132,14 @@ pub(super) fn remove_samples_of_key_reads(samples: &mut Vec<Sample>) {
     samples.retain(|sample| sample.value > reads || find_key_command(sample).is_none());
 }
 
-/// The command for watched keys whose calls a sample counts.
+/// Returns the command whose calls a sample counts, if it is one that exporters send for watched keys.
 fn find_key_command(sample: &Sample) -> Option<KeyCommand> {
     let Signal::CommandCalls(name) = &sample.signal else { return None };
     KeyCommand::ALL.into_iter().find(|command| command.is_counted_as(name))
 }
 
-/// Whether exporters can have sent a command `calls` times per second. Only their key counts send many.
+/// Whether exporters may have sent all the `calls` per second of a command. The commands that count keys may have any rate, and other
+/// commands of exporters fewer than 10 calls per second.
 fn may_be_own(name: &str, calls: f32) -> bool {
     let is_same = |args: &[&str]| name.split('|').zip(args).all(|(word, arg)| word.eq_ignore_ascii_case(arg));
     [CommandId::CountKeysInSlot, CommandId::DbSize].iter().any(|id| is_same(id.definition().args))

@@ -1,22 +1,22 @@
-//! The highest value of some numbers in each of the last ten minutes.
+//! Keeps the highest value of each signal of a node in each of the last ten minutes.
 
 use std::collections::VecDeque;
 
 use super::signals::Signal;
 use rce_cluster::model::time::MonotonicTime;
 
-/// Number of periods that are kept, the current one included.
+/// Number of one-minute periods for which peaks are kept, the current one included.
 const PERIODS: usize = 11;
 const PERIOD_SECONDS: f64 = 60.0;
 /// Length of the first period, in seconds. It has about three polls, so that an exporter has something to compare with soon after its
 /// start.
 const FIRST_PERIOD_SECONDS: f64 = 9.0;
-/// Seconds since the end of the periods that count as earlier. A finding can open minutes after its cause.
+/// A value is compared only with periods that ended at least this many seconds ago, because a finding can open minutes after its cause.
 const MIN_AGE: f64 = 300.0;
-/// Share of the history that replaces [`MIN_AGE`] while the history is short. For example, with 90 s of history, periods count as earlier
-/// if they ended 60 s ago.
+/// While the history is short, this share of its length replaces [`MIN_AGE`]. For example, with 90 s of history, a value is compared with
+/// the periods that ended at least 60 s ago.
 const MIN_AGE_RATIO: f64 = 2.0 / 3.0;
-/// Most numbers that are kept. A server has about 400 commands.
+/// The most signals whose peaks are kept for one node. A server has about 400 commands.
 const MAX_SERIES: usize = 1000;
 
 #[derive(Clone, Debug)]
@@ -26,20 +26,21 @@ struct PeakSeries {
     peaks: [f32; PERIODS],
 }
 
-/// The numbers that were not 0 in one of the periods.
+/// The peaks of the signals that were above 0 in at least one period.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Peaks {
     series: Vec<PeakSeries>,
     /// The start of each period, newest first.
     starts: VecDeque<MonotonicTime>,
-    /// The index of the newest period that counts as earlier; `None` during the first period.
+    /// The index of the newest period that is old enough to compare with; `None` during the first period.
     earlier: Option<usize>,
-    /// Where the next search begins. Each reply has its numbers in the same order.
+    /// The index in `series` at which the next search begins. It usually matches at once, because all replies have their signals in the
+    /// same order.
     next: usize,
 }
 
 impl Peaks {
-    /// Begins the values of a reply.
+    /// Prepares for the values of a new reply: starts a new period if one is due, and chooses the periods to compare with.
     pub(super) fn start_reply(&mut self, now: MonotonicTime) {
         let length = if self.starts.len() == 1 { FIRST_PERIOD_SECONDS } else { PERIOD_SECONDS };
         if self.starts.front().is_none_or(|start| now.seconds_since(*start) >= length) {
@@ -60,12 +61,12 @@ impl Peaks {
         self.next = 0;
     }
 
-    /// Since when there are earlier values.
+    /// The time from which comparisons were possible, which is the end of the oldest period; `None` during the first period.
     pub(super) fn compared_since(&self) -> Option<MonotonicTime> {
         self.starts.iter().nth_back(1).copied()
     }
 
-    /// Adds a value, and returns the earlier peaks; `None` if there is nothing to compare with.
+    /// Adds the value of a signal, and returns its peaks in the periods to compare with; `None` if there are none.
     pub(super) fn add(&mut self, signal: &Signal, value: f32) -> Option<&[f32]> {
         let mut positions = (self.next..self.series.len()).chain(0..self.next);
         let position = match positions.find(|position| self.series[*position].signal == *signal) {

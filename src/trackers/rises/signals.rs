@@ -1,11 +1,11 @@
-//! The numbers that are compared: one table of fields, every command and every error code. Other fields are left out, because
-//! their kind and unit are unknown. A ranking of all fields shows only offsets, percentiles and peaks.
+//! Defines the signals, which are the numbers that are watched for rises: the fields in `FIELDS`, every command and every error code. Other
+//! INFO fields are left out, because their kind and unit are unknown, and their largest rises are only offsets, percentiles and peaks.
 
 use rce_cluster::model::command_kinds::{CommandName, format_command};
 use rce_cluster::model::error_codes::{NOAUTH, OTHER, WRONGPASS};
 use rce_cluster::model::finding::ChangeUnit;
 
-/// How a number is measured.
+/// The unit of a signal, and the amount below which its rises do not matter.
 #[derive(Clone, Copy, Debug)]
 pub struct Scale {
     pub unit: ChangeUnit,
@@ -22,7 +22,7 @@ const MEMORY: Scale = Scale { unit: ChangeUnit::Bytes, floor: 4e6 };
 const CLIENTS: Scale = Scale { unit: ChangeUnit::Count, floor: 10.0 };
 const OBJECTS: Scale = Scale { unit: ChangeUnit::Count, floor: 200.0 };
 
-/// Numbers that rise together. A family gives one line.
+/// A group of signals that usually rise together. Only one rise of each family is shown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Family<'a> {
     Evictions,
@@ -67,7 +67,7 @@ const fn row(name: &'static str, words: &'static str, scale: Scale, family: Fami
     Field { name, without: &[], words, scale, family }
 }
 
-/// If several rows of a family have risen, the first one is shown.
+/// The fields of INFO and CLUSTER INFO that are watched for rises. If several rows of a family have risen, the first one is shown.
 #[rustfmt::skip]
 pub(super) static FIELDS: [Field; 31] = [
     row("evicted_keys", "evictions", ITEMS, Family::Evictions),
@@ -137,8 +137,9 @@ impl Signal {
         }
     }
 
-    /// Whether the number rises when a node goes or returns: clients reconnect and catch up, and replicas sync. The times of a node
-    /// that `was_away` itself are an exception, because it reports only afterwards what has taken its time.
+    /// Whether this signal normally rises when a node of the shard fails or returns, because clients reconnect and replicas sync.
+    /// `was_away` is whether that was this node. Its time signals then do not count as a consequence, because they may show what blocked
+    /// it.
     pub(super) fn follows_outages(&self, was_away: bool) -> bool {
         match self.family() {
             Family::Evictions | Family::Disk | Family::Handovers | Family::Logins => false,
@@ -147,7 +148,7 @@ impl Signal {
         }
     }
 
-    /// Returns the name of the number's field, and the words for the number within a sentence.
+    /// Returns the name of the signal's INFO field, and a phrase that names the signal within a sentence.
     pub fn describe(&self) -> (String, String) {
         match self {
             Self::Field(index) => (FIELDS[*index].name.to_owned(), FIELDS[*index].words.to_owned()),

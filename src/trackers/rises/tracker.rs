@@ -18,7 +18,8 @@ pub const SAME_TIME: Duration = Duration::from_secs(60);
 /// The factor by which a value must exceed its earlier peak plus the floor of its scale to be a rise. For example, with a peak of 30
 /// clients and a floor of 10, a rise begins at 100 clients.
 const MIN_SCORE: f32 = 2.5;
-/// How long a node that goes or returns disturbs its shard. After this time, the earlier values include the consequences.
+/// For this long after a node fails, restarts or changes its role, the rises that this normally causes in its shard are ignored. After
+/// that, the earlier peaks include them.
 const DISTURBANCE: Duration = Duration::from_secs(360);
 
 /// A value far above its earlier peak, in one poll.
@@ -30,7 +31,7 @@ pub struct Rise {
     /// The share of the time that a command takes; `None` for other numbers.
     pub time_ratio: Option<f32>,
     pub at: MonotonicTime,
-    /// Since when there is an earlier peak. A finding that is older has nothing to be compared with.
+    /// The time from which the signal could be compared with an earlier peak. Rises cannot explain a finding that opened before it.
     pub compared_since: MonotonicTime,
 }
 
@@ -97,7 +98,7 @@ impl RiseTracker {
 }
 
 impl NodeNumbers {
-    /// Notices that the node goes, returns, restarts or changes its role.
+    /// Sets `disturbed_until` when the node stops serving, returns, restarts or changes its role.
     fn follow_presence(&mut self, member: &Member, signs: &ServiceSigns, now: MonotonicTime) {
         let has_new_role = self.is_primary == Some(!member.is_primary());
         if has_new_role {
@@ -131,7 +132,7 @@ impl NodeNumbers {
         let Some(snapshot) = member.snapshot_with_info() else { return rises };
         let Some(reading) = SignalReading::from_snapshot(snapshot) else { return rises };
 
-        // A blocked server writes its reply long after the query.
+        // The reading is timed at the reply, because a blocked server replies long after the query.
         let at = snapshot.queried_at.plus(snapshot.response_time.unwrap_or_default());
         let step = self.readings.add(snapshot, at, reading.clone(), Window::PREVIOUS);
         if let Some((span, earlier)) = step
@@ -167,7 +168,7 @@ fn has_rates(span: Span) -> bool {
     !span.was_reset && span.seconds > 0.0
 }
 
-/// Takes the samples of one reply, and adds those that have risen.
+/// Moves the `samples` of one reply into `peaks`, and appends those that are far above their earlier peaks to `rises`.
 fn compare(peaks: &mut Peaks, samples: &mut Vec<Sample>, at: MonotonicTime, rises: &mut Vec<Rise>) {
     peaks.start_reply(at);
     let compared_since = peaks.compared_since().unwrap_or(at);

@@ -12,19 +12,19 @@ use rce_cluster::model::event_log::setting_event::SettingEvent;
 use rce_cluster::model::node_snapshot::{NodeSnapshot, Settings};
 use rce_cluster::model::time::MonotonicTime;
 
-/// Number of characters of a value that are kept.
+/// Values in events are cut off after this many characters.
 const MAX_VALUE_LENGTH: usize = 120;
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct SettingTracker {
     known: BTreeMap<NodeId, Arc<Settings>>,
     pub(crate) events: Vec<Event>,
-    /// When the replication buffers of a node were last seen to be enlarged.
+    /// For each node, the last poll that showed an increase of its replication backlog, or of its output buffer limit for replicas.
     pub(crate) enlarged_buffers: BTreeMap<NodeId, MonotonicTime>,
 }
 
 impl SettingTracker {
-    /// Adds a view. A change is one event, however many nodes it concerns.
+    /// Adds a view, and creates an event for each changed setting. The same change on several nodes is one event.
     pub(crate) fn update(&mut self, view: &ClusterView) {
         let mut changes: BTreeMap<[String; 3], Vec<Arc<str>>> = BTreeMap::new();
         for member in &view.members {
@@ -64,7 +64,7 @@ fn is_larger_buffer([setting, before, now]: &[String; 3]) -> bool {
     parse_size(before).zip(parse_size(now)).is_some_and(|(before, now)| 0 < before && before < now)
 }
 
-/// The settings of a node, unless they are the `known` ones. Without CONFIG GET, they are those that INFO shows.
+/// Returns the settings of a node; `None` if they are still the `known` ones. Without CONFIG GET, it uses those that INFO shows.
 fn find_new_settings(snapshot: &NodeSnapshot, known: Option<&Arc<Settings>>) -> Option<Arc<Settings>> {
     if let Ok(settings) = &snapshot.settings {
         return known.is_none_or(|known| !Arc::ptr_eq(known, settings)).then(|| Arc::clone(settings));

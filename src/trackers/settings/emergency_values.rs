@@ -1,4 +1,4 @@
-//! The values that steps ask for during an outage, and that must not stay afterwards. Reported by `config_drift`.
+//! The values of settings that repair steps ask for during an outage, and that must not stay afterwards. Reported by `config_drift`.
 
 use crate::data_loss::Flushes;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
@@ -7,13 +7,13 @@ use rce_cluster::model::cluster_view::{ClusterView, Member};
 pub struct EmergencyValue {
     pub setting: &'static str,
     pub value: &'static str,
-    /// What the value costs while it stays, as a sentence.
+    /// A sentence that describes the risk of keeping this value.
     pub risk: &'static str,
-    /// Whether this is the default value of the servers. A default is no sign of an outage.
+    /// Whether this value is also the servers' default, so that finding it does not suggest an earlier outage.
     pub is_default: bool,
-    /// Whether the usual value lets the server replace a file that may have lost keys.
+    /// Whether this value keeps the server from overwriting an RDB or AOF file that may still have the lost keys.
     pub protects_file: bool,
-    /// Whether a node has the outage for which steps ask for this value. The last argument is the usual value of the setting.
+    /// Returns whether a node is in the outage whose repair steps ask for this value. The last argument is the usual value of the setting.
     pub is_needed: fn(&Outages, &Member, &str) -> bool,
 }
 
@@ -67,7 +67,7 @@ pub struct Outages {
 }
 
 impl Outages {
-    /// `has_data_loss`: whether a shard has lost keys in a restart or a failover.
+    /// Finds the outages in a view. `has_data_loss` is whether a shard has lost keys in a restart or a failover.
     pub fn new(view: &ClusterView, flushes: &Flushes, has_data_loss: bool) -> Self {
         Self {
             are_slots_uncovered: view.coverage.count_uncovered() > 0,

@@ -10,7 +10,7 @@ use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::slots::SlotSet;
 
-/// Polls that are kept of each conflict. A higher setting of `split_brain_polls` has the same effect as this one.
+/// The most polls that are remembered for each conflict. A `split_brain_polls` above this number acts like this number.
 const MAX_POLLS: usize = 100;
 
 /// Adds the pairs of primaries that claim the same slots, each in its own node table, and removes those that no longer do.
@@ -53,7 +53,7 @@ pub struct SlotConflicts {
 }
 
 impl SlotConflicts {
-    /// The slots for which `polls` polls have shown two primaries.
+    /// Finds the slots that two primaries have claimed in each of the last `polls` polls.
     #[doc(hidden)]
     pub fn find_confirmed(&self, polls: usize) -> SlotSet {
         let confirmed = self.lasting_for(polls).filter(|(.., seen)| *seen >= polls.min(MAX_POLLS));

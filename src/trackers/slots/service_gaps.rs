@@ -1,9 +1,10 @@
-//! Gaps in service add up. They are kept for an hour, and reported by `slots_flapping` and `slots_interrupted`.
+//! Records the gaps, which are the times in which slots were not served. They are kept for an hour, and reported by `slots_flapping` and
+//! `slots_interrupted`.
 //!
-//! A restart or a long stall of an owner is a gap, also if no poll falls into it.
+//! A restart or a long stall of an owner is a gap, even if it happens between two polls.
 //!
-//! No gap begins during a pause of the exporter, or while most nodes are silent to it. With
-//! `cluster-require-full-coverage` the failure of one shard stops all others, but the gap is only that of the failed shard.
+//! No gap begins during a pause of the exporter, or while most nodes do not reply to it. With `cluster-require-full-coverage` the failure
+//! of one shard stops all others, but only the failed shard gets a gap.
 
 pub(super) mod facts;
 mod stalls;
@@ -54,7 +55,7 @@ struct OpenGap {
 }
 
 impl GapTracker {
-    /// Adds the time from the `last` poll to this one.
+    /// Accounts for the time from the `last` poll to this one: opens, extends and closes gaps, and adds the stalls of owners.
     pub(crate) fn update(
         &mut self,
         view: &ClusterView,
@@ -124,7 +125,8 @@ impl GapTracker {
         }
     }
 
-    /// Selects open and ended gaps for a change. The ended ones are shared with earlier results, so they are copied only if necessary.
+    /// Returns the open and ended gaps that match `is_meant`, for modification. The list of ended gaps is shared with earlier results, so
+    /// it is copied only if one of them matches.
     fn select_gaps(&mut self, is_meant: impl Fn(&Gap) -> bool) -> impl Iterator<Item = &mut Gap> {
         let has_ended = self.record.gaps.iter().any(&is_meant);
         let ended = if has_ended { &mut Arc::make_mut(&mut self.record.gaps)[..] } else { &mut [] };
@@ -142,7 +144,7 @@ impl GapTracker {
             return;
         }
 
-        // A slot that changes its owner during a poll may be claimed by no node.
+        // A slot counts as unassigned only in two polls in a row, because no node may claim a slot that changes its owner during a poll.
         let unassigned = view.coverage.unassigned.intersection(&last.coverage.unassigned);
         let mut failing = vec![(None, GapReason::NoOwner, &unassigned)];
         let mut unknown = Vec::new();
@@ -239,7 +241,7 @@ impl GapTracker {
         view.owners().filter(|owner| count_gaps(owner) > 1).map(|owner| owner.id).collect()
     }
 
-    /// Forgets the gaps whose end was not observed.
+    /// Forgets the gaps that are still open, because their end may have been missed.
     pub(crate) fn forget_open_gaps(&mut self) {
         self.open.clear();
     }
@@ -255,7 +257,7 @@ impl GapTracker {
 }
 
 impl OpenGap {
-    /// Adds whether the slots of the gap count as uncovered, and whether the owner or its peers show that it is blocked.
+    /// Updates how long the slots of the gap have been uncovered. Confirms the gap if peers flag the owner, or the owner is busy or paused.
     fn add_evidence(&mut self, view: &ClusterView) {
         let gap = &mut self.gap;
         let now = view.polled_at;

@@ -7,8 +7,8 @@
 use rce_cluster::model::time::{MonotonicTime, WallTime};
 use rce_cluster::model::watched_keys::{ConsumerGroup, EntryId};
 
-/// Length from which a group that reads counts as being at the oldest entry. A healthy consumer that deletes what it has read keeps a
-/// stream shorter, and also has all its entries left to read.
+/// A group that keeps reading counts as stuck at the oldest entry only if the stream has at least this many entries. A healthy consumer
+/// that deletes what it has read also has all entries unread, but it keeps the stream shorter.
 const MIN_BACKLOG: u64 = 100;
 
 /// Seconds by which the estimated time of a server can be wrong.
@@ -16,7 +16,7 @@ const CLOCK_TOLERANCE: f64 = 0.5;
 
 /// A stream at the moment at which its groups were listed.
 pub(super) struct StreamState {
-    /// `None` if the length may not be read.
+    /// The number of entries; `None` if the exporter is not allowed to read it.
     pub(super) length: Option<u64>,
     /// Whether the lags of the server contain the entries that were removed unread.
     pub(super) has_removed_in_lag: bool,
@@ -31,7 +31,7 @@ pub(super) struct StreamState {
 pub(super) struct GroupHistory {
     pub(super) last_delivered: Option<EntryId>,
     last_counts: Option<GroupCounts>,
-    /// The part of the server's lag that is no longer in the stream.
+    /// The number of entries that the server counts in the lag, although they were removed from the stream.
     excess: u64,
     removed: Option<u64>,
     removed_at: Option<MonotonicTime>,
@@ -75,7 +75,8 @@ impl GroupHistory {
             if stream.corrects_lag && has_jumped {
                 self.excess = 0;
             }
-            // A promoted replica can have an older count, although the group has not gone back.
+            // After a failover, `entries_read` can be lower although the group has not gone back. That inflates the lag, so it counts as
+            // excess.
             if group.last_delivered.cmp(&self.last_delivered).is_ge() {
                 self.excess = self.excess.saturating_add(before.read.saturating_sub(read));
             }
@@ -103,8 +104,7 @@ impl GroupHistory {
         }
     }
 
-    /// Records whether the group has all entries of the stream left to read. Returns `true` if it had in an earlier poll, too,
-    /// and in each poll since.
+    /// Returns whether the group is stuck at the oldest entry: it has had all entries of the stream unread in at least two polls in a row.
     fn follow_oldest_entry(&mut self, group: &ConsumerGroup, stream: &StreamState, has_moved: bool) -> bool {
         let length = stream.length.unwrap_or(0);
         let shows_removed = stream.has_removed_in_lag && group.entries_read.is_some();
@@ -120,7 +120,7 @@ impl GroupHistory {
     }
 }
 
-/// Whether a group has read an entry that was added after this time. Only the entries that were added since can then be unread.
+/// Whether a group has read an entry that was added after `time`. If so, all older entries count as read.
 fn has_read_beyond(group: &ConsumerGroup, time: WallTime) -> bool {
     let added_at = group.last_delivered.and_then(EntryId::to_seconds);
     added_at.is_some_and(|added_at| added_at > time.as_seconds() + CLOCK_TOLERANCE)

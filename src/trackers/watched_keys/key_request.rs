@@ -6,7 +6,7 @@ use rce_cluster::model::time::WallTime;
 use rce_cluster::model::watched_keys::RefusalReason;
 use rce_cluster::model::watched_keys::key_commands::{KeyCall, KeyCommand};
 
-/// Size of a request, at most: its reads, and the consumer groups that they are expected to list.
+/// The largest size of a request. Each read counts as 1, and so does each consumer group that the reads are expected to list.
 const MAX_SIZE: usize = 1000;
 
 #[derive(Clone, Debug)]
@@ -33,7 +33,7 @@ pub(super) enum Admission {
     Added,
     /// The key has nothing to read that the node allows.
     Skipped,
-    /// The key waits for the result of a trial, and other keys may still fit.
+    /// The key needs a command whose permission this request already tests, so it waits for the result. Other keys may still fit.
     Postponed,
     /// The request takes no further key.
     Full,
@@ -98,18 +98,17 @@ impl KeyRequest {
         Admission::Added
     }
 
-    /// Whether the next read of a key gets an `ASKING` as a mark. Other exporters count these marks to tell our reads from those
-    /// of applications.
+    /// Whether the next read of a key needs an extra `ASKING` as a mark. Other exporters count the `ASKING` calls on a node to tell the
+    /// reads of exporters from those of applications.
     ///
-    /// A server also counts an `ASKING` that it denies. So a read that may be denied gets a mark even if the node denies
-    /// `ASKING`.
+    /// A server also counts an `ASKING` that it denies. So a read that may be denied gets a mark even if the node denies `ASKING`.
     fn needs_mark(&self, key: &KeyTracker, permissions: &NodePermissions) -> bool {
         let Some(refusal) = permissions.find_refusal(KeyCommand::Asking) else { return true };
         let is_retry = self.marks == 0 && permissions.is_on_trial(KeyCommand::Asking);
         is_retry || (key.is_on_trial && refusal.reason == RefusalReason::DeniedCommand)
     }
 
-    /// Takes the calls out. The marks come last, where `ASKING` has no effect.
+    /// Takes the calls of the request, and appends the `ASKING` marks. They come last, because there `ASKING` affects no read.
     pub(super) fn take_calls(&mut self) -> Vec<KeyCall> {
         let mut calls = std::mem::take(&mut self.calls);
         calls.resize(calls.len() + self.marks, KeyCall::without_key(KeyCommand::Asking));

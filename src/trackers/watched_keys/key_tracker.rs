@@ -21,20 +21,21 @@ use rce_cluster::model::watched_keys::{
     KeyContents, KeyRefusal, OverdueJobs, ReadFailure, RefusalReason, StreamGroups, WatchedKey,
 };
 
-/// Requests for one key in one poll, at most. A stream that is seen for the first time needs five, and each redirect one more.
+/// The most requests for one key in one poll. A stream that is seen for the first time needs five, and each redirect one more.
 const MAX_REQUESTS: usize = 8;
 
 /// The reply to `TYPE` for a key that does not exist.
 pub(super) const NO_TYPE: &str = "none";
 
-/// What a request reads. Lengths have requests of their own, so that no list of groups can hide them.
+/// What a request reads: the lengths of keys, or the consumer groups of streams. They are separate requests, so that a huge list of groups
+/// cannot make the lengths fail.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum ReadStage {
     Length,
     Groups,
 }
 
-/// The read of a key that is due, or whose replies are missing.
+/// A read of a key that still has to be sent, or whose replies have not arrived yet.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct DueRead {
     pub(super) stage: ReadStage,
@@ -57,19 +58,19 @@ pub(super) struct KeyTracker {
     pub(super) due: Option<DueRead>,
     /// The number of requests for the key in this poll.
     requests: usize,
-    /// The result of the last read, without the groups. It stands in while the replies of a poll are missing.
+    /// The result of the last read, without the groups. It is reported until the replies of the current poll have arrived.
     contents: KeyContents,
     /// Why the last read has failed.
     failure: Option<ReadFailure>,
-    /// The command that reads the length of the key; `None` unless the key had a type with entries at the last read.
+    /// The command that reads the length of the key, such as `LLEN`; `None` if the key was missing, or had a type without a length.
     length_command: Option<KeyCommand>,
     pub(super) stream: StreamTracker,
-    /// The overdue jobs; `None` unless the configuration declares the key as a schedule.
+    /// Counts the overdue jobs; `None` unless the configuration declares the key as a schedule.
     schedule: Option<ScheduleTracker>,
     was_seen: bool,
     /// The commands that the owner allows, but not with this key.
     denials: Vec<KeyRefusal>,
-    /// Whether the next request tries the permissions for the key, because the owner has not accepted it yet.
+    /// Whether the next request tests the permissions for this key, even with commands that were denied before.
     pub(super) is_on_trial: bool,
 }
 
@@ -92,7 +93,7 @@ impl KeyTracker {
         }
     }
 
-    /// Takes over what was seen of the same key before a reload.
+    /// Takes over what the tracker of the same key had seen before a reload of the configuration.
     pub(super) fn continue_from(&mut self, earlier: Self) {
         self.was_seen = earlier.was_seen;
         self.length_command = earlier.length_command;
@@ -100,7 +101,7 @@ impl KeyTracker {
         self.stream.forget_values();
     }
 
-    /// Makes the length due at the owner of the key.
+    /// Starts a poll by scheduling a read of the length on the owner of the key.
     pub(super) fn start_poll(&mut self, view: &ClusterView) {
         self.stream.start_poll(view.polled_at);
         self.requests = 0;
@@ -111,7 +112,7 @@ impl KeyTracker {
             return;
         };
 
-        // Each node has its own permissions.
+        // Each node has its own ACL, so the permissions are tested again on a new owner.
         let earlier_owner = self.owner.replace(target.node);
         self.is_on_trial |= earlier_owner != self.owner;
         self.due = Some(DueRead { stage: ReadStage::Length, target });
@@ -127,7 +128,8 @@ impl KeyTracker {
         self.denials.iter().any(|denial| denial.command == KeyCommand::Type)
     }
 
-    /// The reads that are due and allowed; empty if the first one is not allowed, on which the others depend.
+    /// Lists the calls of a stage that the node allows. The list is empty if the first call is not allowed, because the others depend on
+    /// it.
     pub(super) fn list_reads(
         &self,
         stage: ReadStage,
@@ -168,7 +170,8 @@ impl KeyTracker {
         permissions.is_refused(command) || (is_denied && !self.is_on_trial)
     }
 
-    /// Adds the replies to [`Self::list_reads`]. Another read is then due if the key has changed or moved, or has groups.
+    /// Adds the replies to the calls of [`Self::list_reads`]. Schedules another read if the key has changed its type, has moved, or is a
+    /// stream whose groups come next.
     pub(super) fn add_replies(&mut self, replies: &[(KeyCall, Reply)], source: &ReplySource<'_>) {
         let Some(due) = self.due else { return };
         let Some((_, first)) = replies.first() else { return };
@@ -286,7 +289,8 @@ impl KeyTracker {
 
         let has_feature = |feature| source.view.member(node).and_then(|member| member.has_feature(feature));
         let stream = StreamState {
-            // The server may have deleted entries between the list and the second length.
+            // The larger of the two lengths is used, because entries may have been deleted between listing the groups and reading the
+            // length again.
             length: length.map(|length| length.max(earlier_length)),
             has_removed_in_lag: has_feature(Feature::LagWithoutRemovedEntries) == Some(false),
             corrects_lag: has_feature(Feature::SkippedEntriesCountAsRead) == Some(true),
@@ -299,7 +303,7 @@ impl KeyTracker {
         (lacks_age && can_read_age).then_some(ReadStage::Groups)
     }
 
-    /// Ends the read that is due, and drops the values that it would have renewed.
+    /// Cancels the read that is due, and drops the old values that it would have replaced, so that they are not exported.
     pub(super) fn skip_read(&mut self) {
         let due = self.due.take();
         if due.is_some_and(|due| due.stage == ReadStage::Length) {
@@ -313,7 +317,7 @@ impl KeyTracker {
         self.skip_read();
     }
 
-    /// What is known of the key now. `permissions` are those of its owner.
+    /// Returns what is known of the key now. `permissions` are those of its owner.
     pub(super) fn summarize(&mut self, permissions: Option<&NodePermissions>) -> WatchedKey {
         let mut contents = self.contents.clone();
         if let KeyContents::Stream { length, groups } = &mut contents {
@@ -360,7 +364,7 @@ impl KeyTracker {
         }
     }
 
-    /// Whether the reads of this key have the command.
+    /// Whether reading this key uses `command`.
     fn needs_command(&self, command: KeyCommand) -> bool {
         match command {
             KeyCommand::Type | KeyCommand::Asking | KeyCommand::NoTouch => true,
@@ -379,7 +383,7 @@ impl KeyTracker {
     }
 }
 
-/// Keeps each lag within the length, which may have been read at another moment.
+/// Caps the lag of each group at the length of the stream, because the two may have been read at different moments.
 fn limit_lags(groups: &mut StreamGroups, length: u64) {
     let StreamGroups::Listed { exported, .. } = groups else { return };
     for group in exported {

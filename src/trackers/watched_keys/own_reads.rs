@@ -25,16 +25,17 @@ const MISSES: &str = "keyspace_misses";
 const ALL_ERRORS: &str = "total_error_replies";
 const CUT_OFF_CLIENTS: &str = "client_output_buffer_limit_disconnections";
 
-/// How often a request is sent if the server closes its connection: on the open connection, and on a new one.
+/// How many times a request is sent if the server closes the connection: once on the open connection, and once on a new one.
 const ATTEMPTS: usize = 2;
 
 /// What stands before the number in a line `errorstat_CODE`.
 const COUNT_PREFIX: &str = "count=";
 
-/// The errors of a read that has run. With any other error, the server rejects the call before it looks for the key.
+/// The error codes of reads that the server has executed. With any other error, it rejects the call before it looks up the key.
 const ERRORS_OF_READS: [&str; 3] = ["ERR", "NOGROUP", "WRONGTYPE"];
 
-/// The exporter's reads on all nodes of a cluster. It outlasts a reload, because the counters would otherwise jump.
+/// Counts the exporter's reads of watched keys on all nodes of a cluster. It is kept across a reload, because the corrected counters would
+/// otherwise jump.
 #[derive(Clone, Debug, Default)]
 pub struct OwnReadCounter {
     nodes: BTreeMap<NodeId, NodeReads>,
@@ -124,7 +125,7 @@ impl OwnReadCounter {
         }
     }
 
-    /// Removes the reads since the `previous` poll from the snapshots of a new one.
+    /// Subtracts the exporter's reads from the counters in the snapshots of a new `view`. `previous` is the view of the poll before.
     pub fn remove_from(&mut self, view: &mut ClusterView, previous: Option<&ClusterView>) {
         self.nodes.retain(|id, _| view.member(*id).is_some());
 
@@ -150,10 +151,10 @@ fn shows_missing_key(reply: &Reply) -> bool {
 }
 
 impl NodeReads {
-    /// Starts to count at a reply of a node.
+    /// Starts counting for a node at its reply `snapshot`.
     ///
-    /// Hits, misses and the metrics of errors begin at 0, unless the exporter has `exported` them already. They contain the reads of earlier runs of the
-    /// exporter, so after each restart Prometheus would otherwise see all those reads at once.
+    /// The hits, misses and error metrics start at 0, unless the exporter has already exported them (`has_exported`). The server's counters
+    /// include the reads of earlier runs of the exporter, which Prometheus would otherwise see as a jump after each restart.
     fn new(snapshot: &NodeSnapshot, has_exported: bool) -> Self {
         let mut shares = BTreeMap::new();
         for field in [HITS, MISSES] {

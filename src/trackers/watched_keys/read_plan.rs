@@ -29,13 +29,13 @@ pub struct ReadPlan {
     permissions: BTreeMap<NodeId, NodePermissions>,
     /// The indices of the keys that wait for a request to each node.
     queues: BTreeMap<NodeId, Vec<usize>>,
-    /// The requests whose replies are missing.
+    /// The request to each node whose replies have not arrived yet.
     running: BTreeMap<NodeId, KeyRequest>,
     /// The nodes on which a request has failed since the poll began.
     failed_nodes: BTreeSet<NodeId>,
     /// The nodes on which a request has failed in the previous poll.
     unreliable_nodes: BTreeSet<NodeId>,
-    /// The index of the denied key that was tried again last.
+    /// The index of the denied key that was retried last. Denied keys are retried in turn, one per slow poll.
     last_retried: usize,
 }
 
@@ -61,7 +61,7 @@ impl ReadPlan {
         }
     }
 
-    /// What the next plan of the cluster continues with.
+    /// Returns what was seen of each key, for the plan that replaces this one after a reload.
     pub fn into_histories(self) -> KeyHistories {
         KeyHistories(self.keys.into_iter().map(|key| (Arc::clone(&key.name), key)).collect())
     }
@@ -114,12 +114,12 @@ impl ReadPlan {
         }
     }
 
-    /// The nodes that have no request, and keys that wait for one.
+    /// Lists the nodes that have keys waiting to be read, and no request running.
     pub fn list_idle_nodes(&self) -> Vec<NodeId> {
         self.queues.keys().filter(|node| !self.running.contains_key(node)).copied().collect()
     }
 
-    /// Whether replies are missing from a node whose requests have all succeeded in the previous poll.
+    /// Whether a request is still running on a node that had no failed request in the previous poll, so that it is worth waiting for.
     pub fn expects_replies(&self) -> bool {
         self.running.keys().any(|node| !self.unreliable_nodes.contains(node))
     }
@@ -218,7 +218,7 @@ impl ReadPlan {
         }
     }
 
-    /// Lets the next poll try all denied keys, because they were probably allowed together.
+    /// Makes the next poll retry all denied keys. Once one key is allowed, the same ACL change has probably allowed the others.
     fn retry_denied_keys(&mut self) {
         for key in &mut self.keys {
             key.is_on_trial |= key.is_denied();
@@ -261,7 +261,7 @@ impl ReadPlan {
         }
     }
 
-    /// Ends all reads on a node for this poll.
+    /// Marks all keys of a failed request as failed for this poll, and also the keys that still wait for that node.
     fn fail_request(&mut self, node: NodeId, request: &KeyRequest, failure: ReadFailure, now: MonotonicTime) {
         self.failed_nodes.insert(node);
         for part in &request.parts {

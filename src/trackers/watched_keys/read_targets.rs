@@ -13,10 +13,10 @@ pub(super) struct ReadTarget {
     pub(super) needs_asking: bool,
 }
 
-/// The owner of a slot; `None` if the owner serves no keys.
+/// Finds the owner of a slot; `None` if that node serves no keys.
 ///
-/// If a slot changes its owner during a poll, possibly no node claims it. Then the node that had the key `last` is queried, and
-/// redirects.
+/// A slot that changes its owner during a poll may be claimed by no node. Then `last`, the previous owner, is queried, and redirects to the
+/// new one.
 pub(super) fn find_owner(view: &ClusterView, slot: u16, last: Option<NodeId>) -> Option<ReadTarget> {
     let owner = find_claimant(view, slot).or_else(|| view.member(last?))?;
     serves_keys(owner).then_some(ReadTarget { node: owner.id, needs_asking: false })
@@ -48,7 +48,7 @@ impl<'a> Redirect<'a> {
         let mut serving = view.members.iter().filter(|member| serves_keys(member));
         let named = serving.find(|member| self.names(view, member));
 
-        // With `cluster-preferred-endpoint-type unknown-endpoint`, a redirect has no host.
+        // The fallback is needed because with `cluster-preferred-endpoint-type unknown-endpoint`, a redirect has no host.
         let node = named.or_else(|| find_migration_target(view, slot))?;
         serves_keys(node).then_some(ReadTarget { node: node.id, needs_asking: self.is_ask })
     }
@@ -60,7 +60,8 @@ impl<'a> Redirect<'a> {
     }
 }
 
-/// The node to which the owner of a slot migrates it. A mark `IMPORTING` does not show that: it can be left from an earlier migration.
+/// Finds the node to which the owner of a slot migrates it, from the owner's `MIGRATING` mark. An `IMPORTING` mark is not used, because it
+/// can be left over from an earlier migration.
 fn find_migration_target(view: &ClusterView, slot: u16) -> Option<&Member> {
     let open_slots = &find_claimant(view, slot)?.cluster_nodes()?.open_slots;
     let open =

@@ -1,7 +1,7 @@
 //! Counts the overdue jobs of a sorted set whose scores are times.
 //!
-//! Libraries count time in different units. The scores of the times since 2001 are in a range of their own for each unit, so each range is
-//! counted and no setting names the unit. Example: 1,800,000,000 can only be seconds, and 1,800,000,000,000 only milliseconds.
+//! Job libraries use different units of time. For times since 2001, the scores of different units do not overlap, so the range of each unit
+//! is counted and the unit needs no setting. For example, 1,800,000,000 can only be seconds, and 1,800,000,000,000 only milliseconds.
 
 use std::sync::Arc;
 
@@ -36,7 +36,8 @@ impl ScheduleTracker {
         all.chain(long).collect()
     }
 
-    /// Adds the replies to the calls of `list_reads`, which may stand among other replies. Returns whether a further read is needed.
+    /// Adds the replies to the calls of `list_reads`, and ignores other replies. Returns whether the key must be read again, because the
+    /// calls were not sent yet or a new unit has overdue jobs.
     pub(super) fn add_replies(&mut self, replies: &[(KeyCall, Reply)]) -> bool {
         self.overdue = None;
         let own_replies = replies.iter().filter(|(call, _)| call.command == KeyCommand::OverdueJobs);

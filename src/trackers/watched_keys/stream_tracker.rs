@@ -13,17 +13,17 @@ use rce_cluster::model::watched_keys::key_commands::{KeyArguments, KeyCall, KeyC
 use rce_cluster::model::watched_keys::{GoneGroup, LOSS_NOTE_SECONDS, MAX_GROUPS, StreamGroups};
 use rce_cluster::parse::{parse_pending_age, parse_stream_groups};
 
-/// Time for which the groups of a stream are not listed after they were too many.
+/// How long the groups of a stream are not listed after it had too many groups.
 const LONG_PAUSE: Duration = Duration::from_secs(3600);
 
 /// Time for which the groups of a stream are not listed after their requests have failed, or after the cluster had too many
 /// groups.
 const SHORT_PAUSE: Duration = Duration::from_secs(600);
 
-/// Failed requests in a row after which the groups of a stream get a pause.
+/// After this many failed requests in a row, the groups of a stream are not listed for `SHORT_PAUSE`.
 const MAX_FAILURES: u32 = 2;
 
-/// Gone groups of a stream that are remembered even if it had fewer groups before.
+/// The lower limit for how many deleted groups of a stream are remembered. A stream that had more groups remembers as many as it had.
 const MIN_GONE_GROUPS: usize = 10;
 
 #[derive(Clone, Debug, Default)]
@@ -50,8 +50,8 @@ impl StreamTracker {
         self.paused_until.is_some()
     }
 
-    /// The calls that list the groups, and read the oldest pending entry of each. The length is read again, because only that of
-    /// the same moment can be compared with a lag.
+    /// Returns the calls that list the groups, and read the oldest pending entry of each. They also read the length again, because a lag
+    /// can only be compared with the length at the same moment.
     pub(super) fn list_reads(&self, key: &Arc<str>) -> Vec<KeyCall> {
         let mut reads = vec![
             KeyCall::with_key(KeyCommand::StreamGroups, key),
@@ -69,8 +69,8 @@ impl StreamTracker {
         self.count.unwrap_or(MAX_GROUPS)
     }
 
-    /// Adds the `list` of the groups, and the ages in the other `replies`. Returns whether a group with pending entries was not queried
-    /// for their age.
+    /// Adds the `list` of the groups, and the ages of their oldest pending entries from the other `replies`. Returns whether a further read
+    /// is needed, because that age was not queried for a group with pending entries.
     pub(super) fn add_list(
         &mut self,
         list: &Reply,
@@ -114,7 +114,7 @@ impl StreamTracker {
         lacks_age
     }
 
-    /// Starts again, because the key was deleted or has another type. All groups have then gone.
+    /// Forgets the stream, because its key was deleted or has another type. All its groups are recorded as gone.
     pub(super) fn reset(&mut self, now: MonotonicTime) {
         let earlier = std::mem::take(self);
         let max_gone = earlier.histories.len();
@@ -122,7 +122,8 @@ impl StreamTracker {
         self.add_gone_groups(earlier.histories, max_gone, now);
     }
 
-    /// Keeps the newest `limit` gone groups, so that groups whose names keep changing do not make the memory grow.
+    /// Records `groups` as gone. Only the newest `limit` gone groups are kept (at least `MIN_GONE_GROUPS`), so that groups with ever new
+    /// names do not make the memory grow.
     fn add_gone_groups(
         &mut self,
         groups: BTreeMap<Arc<str>, GroupHistory>,
@@ -141,7 +142,8 @@ impl StreamTracker {
         self.gone_groups.truncate(limit.max(MIN_GONE_GROUPS));
     }
 
-    /// Records that a request with this stream has failed. Only a request in which it `was_alone` shows that it is the cause.
+    /// Records that a request with this stream has failed. The stream is paused only if it `was_alone` in the request, because otherwise
+    /// another stream may be the cause.
     pub(super) fn add_failure(&mut self, was_alone: bool, is_too_large: bool, now: MonotonicTime) {
         self.failures = self.failures.saturating_add(1);
         if was_alone && is_too_large {

@@ -59,8 +59,9 @@ impl Counts {
         })
     }
 
-    /// The statistic of a G-test of two hit rates. For independent reads with one hit rate it follows the chi-squared
-    /// distribution with one degree of freedom. Unlike a z-test, it also does so if misses are rare.
+    /// Measures how significantly two hit rates differ, as the statistic of a G-test. If reads are independent and the true hit rates are
+    /// equal, the result follows the chi-squared distribution with one degree of freedom. Unlike a z-test, this also holds if misses are
+    /// rare.
     pub(super) fn measure_difference(self, other: Self) -> f64 {
         let rows = [self, other].map(|counts| [f64::from(counts.hits), f64::from(counts.misses)]);
         let total: f64 = rows.as_flattened().iter().sum();

@@ -1,15 +1,15 @@
-//! Finds what took the memory of the keys in a mass eviction. Buffers are often gone some seconds later, so the polls during the
-//! eviction decide.
+//! Finds the cause of a mass eviction: larger values, growing buffers or a lower `maxmemory`. It uses the polls during the eviction,
+//! because buffers are often freed some seconds later.
 
 use rce_cluster::model::event_log::mass_eviction::EvictionCause;
 use rce_cluster::model::replying_node::Node;
 use rce_cluster::model::replying_node::buffer_kinds::BufferKind;
 
-/// Share of its size that the data must keep for larger values to be the cause.
+/// Larger values are the cause if the data still takes this share of its earlier bytes, although many keys are gone.
 const KEPT_DATA: f64 = 0.9;
-/// By which factor the largest buffer of a client must have grown to show a burst between two polls.
+/// If the largest client buffer has grown by more than this factor, client buffers probably had a burst between two polls.
 const CLIENT_GROWTH: u64 = 4;
-/// The buffers of clients explain an eviction only if this many buffers of the largest size would displace the lost data.
+/// A burst of client buffers explains an eviction only if the evicted data is at most this many times the largest client buffer.
 const MAX_CLIENTS: u64 = 200;
 
 /// The memory of a primary in one poll, in bytes.

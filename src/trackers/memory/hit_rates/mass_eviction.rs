@@ -1,5 +1,5 @@
-//! Notices that a shard has lost a large share of its keys by evictions within a short time. A steady cache replaces its keys, and
-//! keeps their number. After such a loss, a few seconds of reads show whether the keys were needed.
+//! Detects a mass eviction: a shard loses a large share of its keys to eviction within a short time. A cache in a steady state evicts too,
+//! but its number of keys stays the same. After a mass eviction, a few seconds of reads show whether the keys were needed.
 
 use std::sync::Arc;
 
@@ -16,7 +16,7 @@ const MIN_KEYS: f32 = 100.0;
 const MIN_SHARE: f32 = 0.25;
 /// Seconds within which `MIN_SHARE` of the keys must be lost.
 const SECONDS: f64 = 120.0;
-/// Further share of the keys that an eviction must take to count as going on.
+/// A mass eviction counts as continuing each time it has removed this further share of the keys.
 const MIN_FURTHER_SHARE: f32 = 0.01;
 /// The eviction is over when it has not taken [`MIN_FURTHER_SHARE`] of the keys for this many seconds.
 const END_SECONDS: f64 = 9.7;
@@ -35,7 +35,7 @@ struct EvictionSample {
     memory: Memory,
 }
 
-/// The number of keys of a shard while it falls, and its recent mass eviction.
+/// Detects mass evictions in one shard from its falling number of keys, and remembers the most recent one.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct EvictionWatch {
     /// The polls since the one with most keys, oldest first.
@@ -57,7 +57,7 @@ impl EvictionWatch {
         now: MonotonicTime,
     ) -> Option<MassEviction> {
         let keys = primary.member.keys().unwrap_or(0) as f32;
-        // A cache that evicts all the time can also lose keys to a flush or to a reshard.
+        // Only as much of the fall in keys counts as was evicted, because keys also leave through a flush or a resharding.
         let evicted = self.samples.last().map_or(0.0, |last| (last.keys - keys).clamp(0.0, evicted));
         self.samples.push(EvictionSample { at: now, keys, evicted, memory: Memory::from_node(primary) });
 

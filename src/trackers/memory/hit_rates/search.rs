@@ -1,5 +1,5 @@
-//! Finds the moment at which the hit rate of a shard has fallen. Each step of the last minutes is tried as that moment, so a
-//! collapse is found soon, and a small decrease once there are enough reads.
+//! Finds the moment at which the hit rate of a shard has fallen. The reads are counted in steps of some seconds, and the start of each
+//! recent step is tried as that moment. So a collapse is found soon, and a small decrease once there are enough reads.
 
 use super::counts::Counts;
 use crate::statistics::lower_median;
@@ -8,9 +8,9 @@ use crate::statistics::lower_median;
 pub(super) const MIN_SECONDS: f32 = 120.0;
 /// Shortest time over which a hit rate is judged after a mass eviction, in seconds.
 const MIN_SECONDS_AFTER_LOSS: f32 = 10.0;
-/// Longest time that a decrease may take to show, in seconds.
+/// How far back the start of a decrease is searched, in seconds.
 const MAX_SECONDS: f32 = 2400.0;
-/// Time before a decrease that shows the usual hit rate, in seconds. It is longer if the decrease has lasted longer.
+/// The usual hit rate is measured over this many seconds before a decrease, or over as long as the decrease has lasted if that is longer.
 pub(super) const USUAL_SECONDS: f32 = 600.0;
 
 /// How much lower the hit rate must be than before, as an absolute difference: from 90 % it must fall to 85 %.
@@ -20,20 +20,22 @@ const MIN_DECREASE: f32 = 0.05;
 const MIN_MISS_GROWTH: f32 = 0.25;
 /// A decrease of the hit rate that counts even if the misses have grown by less than [`MIN_MISS_GROWTH`].
 const LARGE_DECREASE: f32 = 0.1;
-/// Share of the time in which the hit rate must have been low. One bad minute can spoil the average of many.
+/// The hit rate must have been low for this share of the time since it fell, because one bad minute can pull down the average of many.
 const MIN_LOW_SHARE: f32 = 0.72;
-/// Smallest statistic of a significant difference: six standard deviations. Each shard is tested thousands of times a day.
+/// The G-test statistic from which two hit rates differ significantly: six standard deviations. It is this strict because each shard is
+/// tested thousands of times a day.
 const MIN_DIFFERENCE: f64 = 36.0;
-/// Median of the statistic of a difference, if the reads are independent and the hit rate has not changed.
+/// The median of the G-test statistic if the reads are independent and the hit rate has not changed.
 const MEDIAN_BY_CHANCE: f64 = 0.455;
 
-/// A share and a number of seconds. Additional reads that miss count as harmful if they keep the hit rate at or below this share of the
-/// usual hit rate for that many seconds. For example, a usual hit rate of 90 % must stay at 60 % or less for half an hour.
+/// A share of the usual hit rate, and a number of seconds. If only the misses have grown and the hits have not fallen, the decrease is
+/// harmful once the hit rate has been at or below this share for that long. For example, a usual hit rate of 90 % must stay at 60 % or less
+/// for half an hour.
 const LASTING_LOAD: (f32, f32) = (2.0 / 3.0, 1800.0);
 
-/// The steps since a moment, compared with those before it.
+/// The hit rate since a possible start of a decrease, compared with the hit rate before it.
 pub(super) struct Comparison {
-    /// Index of the first step after the moment.
+    /// Index of the first step of the decrease.
     pub(super) start: usize,
     pub(super) usual: f32,
     pub(super) hit_rate: f32,
@@ -52,7 +54,8 @@ impl Comparison {
     }
 }
 
-/// Finds a decrease of the hit rate that has come with evictions, and that lasts. `earlier` is the time before the first step.
+/// Finds a lasting decrease of the hit rate that has come with evictions. `earlier` holds the counts from before the first step.
+/// `has_lost_keys` is whether there was a recent mass eviction.
 pub(super) fn find_decrease(earlier: Counts, steps: &[Counts], has_lost_keys: bool) -> Option<Comparison> {
     let mut recent = Counts::default();
     let mut best = None::<Comparison>;
@@ -93,7 +96,7 @@ pub(super) fn sum_past(earlier: Counts, steps: &[Counts], seconds: f32) -> Count
 /// find all of its keys or none. The median ignores the steps at which the hit rate has really changed.
 pub(super) fn measure_dispersion(steps: &[Counts]) -> f64 {
     let with_reads = Vec::from_iter(steps.iter().filter(|step| step.reads() > 0.0));
-    // The median of a few values may be the real change.
+    // With only two steps, their one difference may be the real change of the hit rate, so it cannot measure the noise.
     if with_reads.len() <= 2 {
         return 1.0;
     }
@@ -127,7 +130,7 @@ fn has_stayed_low(found: &Comparison, steps: &[Counts]) -> bool {
     low >= all * MIN_LOW_SHARE && found.is_low(newest)
 }
 
-/// Whether reads miss that would have found their key before.
+/// Whether the decrease is harmful: reads that would have been hits before are now misses.
 ///
 /// The hit rate also falls if a batch job adds reads of cold keys, but then the hits go on. It also falls if the reads of hot keys
 /// end at night, but then the misses do not grow. So hits and misses must both have changed by half as much as they would with

@@ -1,4 +1,5 @@
-//! The reads of one shard in the last hour, and a decrease of its hit rate from its beginning to its end.
+//! Keeps the reads of one shard in the last hour as a series of steps, each the counts of some seconds. Follows a decrease of the hit rate
+//! from its beginning to its end.
 
 use serde::{Deserialize, Serialize};
 
@@ -15,14 +16,15 @@ const STEP_SECONDS: f32 = 15.0;
 const SHORT_STEP_SECONDS: f32 = 5.0;
 /// Factor by which the reads must exceed the usual reads to count as a burst.
 const BURST: f32 = 3.0;
-/// Number of steps that are kept.
+/// The most steps that are kept: an hour at 15 seconds each.
 const MAX_STEPS: usize = 240;
 
 /// A decrease ends when the hit rate is within this distance of the usual hit rate. For example, with a usual 90 % it ends at about 87 %.
 const MAX_REMAINING_DECREASE: f32 = 0.03;
-/// Seconds after which a lower hit rate is the usual one, if evictions no longer explain it.
+/// Seconds after which a lower hit rate is accepted as the new usual one, if evictions no longer explain it.
 const MAX_UNEXPLAINED_SECONDS: f64 = 6.0 * 3600.0;
-/// Seconds after which any lower hit rate is the usual one. People have then seen its alert for a week, and have left the cache as it is.
+/// Seconds after which a lower hit rate is accepted as the new usual one in any case. Operators have then seen the alert for a week, and
+/// have left the cache as it is.
 const MAX_DECREASE_SECONDS: f64 = 7.0 * 86_400.0;
 /// Longest time over which the hit rate during a decrease is measured, in seconds.
 const MAX_RECENT_SECONDS: f32 = 1200.0;
@@ -34,7 +36,7 @@ pub struct HitRate {
     pub evicted: Option<f64>,
     /// The share of the reads that found their key; `None` without reads.
     pub share: Option<f64>,
-    /// The number of reads on which `share` rests.
+    /// The number of reads from which `share` was computed.
     pub reads: f32,
     /// Whether the shard was observed for long enough to show a decrease, or its end.
     pub is_measured: bool,
@@ -56,8 +58,8 @@ pub struct Decrease {
     /// The cause of the mass eviction in `lost_keys`.
     #[serde(default)]
     pub cause: EvictionCause,
-    /// Number of reads from which the present hit rate is measured. With this many reads, chance changes the hit rate by only an eighth of
-    /// the decrease, and so does not end the decrease.
+    /// The present hit rate is measured over at least this many reads. Its random error is then at most an eighth of the decrease, so that
+    /// noise does not end the decrease.
     min_reads: f32,
 }
 
@@ -69,7 +71,7 @@ pub(super) struct Series {
     /// The step that is not complete yet.
     #[serde(skip)]
     current: Counts,
-    /// The counts of the time before the first step. They are the value that `usual` had then.
+    /// The counts from before the first step: a copy of `usual`, taken while `steps` was empty.
     #[serde(skip)]
     earlier: Counts,
     #[serde(default)]
@@ -80,9 +82,8 @@ pub(super) struct Series {
 }
 
 impl Series {
-    /// Adds the counts since the previous poll, and returns a mass eviction that has just ended. A step ends only in a poll that has
-    /// the counters of the primary, because the next reply of a silent node has the reads of the time between. `primary` is `None` in
-    /// other polls.
+    /// Adds the counts since the previous poll, and returns a mass eviction that has just ended. `primary` is `None` if the primary has not
+    /// replied. Such a poll ends no step, because the primary's reads of that time only arrive with its next reply.
     pub(super) fn add_poll(
         &mut self,
         counts: Counts,
@@ -105,8 +106,8 @@ impl Series {
         ended
     }
 
-    /// Keeps only the evictions of a poll that has far more reads than usual during a mass eviction. Those reads are probably of the
-    /// client that causes it, and show neither the hit rate before the eviction nor the one after it.
+    /// Drops the reads from `counts` if they are far more than usual during a mass eviction. They are probably from the client that causes
+    /// the eviction, and would distort the hit rate.
     fn leave_out_burst(&self, counts: Counts) -> Counts {
         let usual = self.evictions.is_ongoing().then(|| sum_past(self.earlier, &self.steps, USUAL_SECONDS));
         match usual.and_then(Counts::per_second) {
@@ -160,7 +161,7 @@ impl Series {
         self.steps.drain(..found.start);
         self.steps.drain(..self.steps.iter().position(|step| found.is_low(*step)).unwrap_or(0));
         let seconds: f32 = self.steps.iter().map(|step| step.seconds).sum();
-        // The first low step also has reads and evictions of the time before the decrease.
+        // The first low step is dropped, because it also has reads and evictions from before the decrease.
         if self.steps.len() > 1 {
             self.steps.remove(0);
         }
@@ -182,7 +183,7 @@ impl Series {
         let is_explained = decrease.lost_keys.is_some() || recent.evicted > 0.0;
         let longest = if is_explained { MAX_DECREASE_SECONDS } else { MAX_UNEXPLAINED_SECONDS };
         if is_back || now.seconds_since(decrease.since) > longest {
-            // The low steps would otherwise be found again, or hide the next decrease.
+            // The series starts again. Otherwise its low steps would be found as a new decrease, or would hide the next one.
             *self = Self { usual: recent, ..Self::default() };
         } else {
             self.decrease = Some(Decrease { hit_rate, ..decrease });

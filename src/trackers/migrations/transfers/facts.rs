@@ -1,5 +1,5 @@
-//! Speed and progress of slots that move from one node to another, whatever the number of migrations: `redis-cli` moves
-//! slots one at a time, and each is open for milliseconds.
+//! Speed and progress of slots that move from one node to another. All migrations between two nodes count as one transfer, because
+//! `redis-cli` moves slots one at a time, and each is open for only milliseconds.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -21,8 +21,8 @@ pub struct SlotTransfer {
     pub moved_slots: u32,
     /// Keys per second, over the last minute; `None` until there are some seconds of history.
     pub keys_per_second: Option<f64>,
-    /// Bytes per second, over the last minute. Atomic migrations: as counted by the target. SETSLOT: from the mean size of
-    /// the source's keys.
+    /// Bytes per second, over the last minute. For atomic migrations, the target counts them. For SETSLOT, they are estimated from the mean
+    /// size of the source's keys.
     pub bytes_per_second: Option<f64>,
     /// Share of the data in the open slots that has moved, 0 to 1. Atomic migrations: estimated from the mean size of the
     /// source's keys. `None` if no slot stays open long enough to tell.
@@ -40,7 +40,7 @@ pub struct TransferTotals {
     pub bytes: f64,
 }
 
-/// One operation that moves slots: all transfers that follow each other without a longer pause.
+/// One operation that moves slots: all transfers that follow each other with pauses of at most 30 seconds.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Reshard {
     /// Labels of the nodes that gave slots away.
@@ -69,7 +69,7 @@ impl Reshard {
         self.sources.contains(label) || self.targets.contains(label)
     }
 
-    /// Whether an event is the change of slots that one of its nodes has reported.
+    /// Whether a logged event belongs to this reshard: slots have moved on one of its nodes, during the reshard or shortly after it.
     #[doc(hidden)]
     pub fn includes(&self, record: &LoggedEvent) -> bool {
         let Event::TopologyChanged(event) = &record.event else { return false };

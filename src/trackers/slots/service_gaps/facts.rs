@@ -13,10 +13,10 @@ use rce_cluster::model::time::MonotonicTime;
 /// How long a gap is kept.
 pub const MAX_GAP_AGE: Duration = Duration::from_secs(3600);
 
-/// Seconds of service that separate two gaps.
+/// A stall is merged into a gap of the same owner if less than this many seconds lie between them.
 const MIN_SERVICE: f64 = 0.5;
 
-/// Number of gaps that are kept.
+/// The most ended gaps that are remembered. The oldest is dropped first.
 const MAX_GAPS: usize = 500;
 
 /// A time in which some slots were not served.
@@ -30,16 +30,17 @@ pub struct Gap {
     pub reason: GapReason,
     /// Time of the first poll that showed the gap, or the start of a stall.
     pub began_at: MonotonicTime,
-    /// Time until the first poll in which the slots were served again, without pauses of the exporter. A stall has its measured time.
+    /// The length of the gap: from `began_at` to the first poll in which the slots were served again, without pauses of the exporter. If
+    /// the gap is a stall, this is the measured duration of the stall.
     pub seconds: f64,
     /// The longest time for which polls in a row showed the slots as uncovered.
     #[doc(hidden)]
     pub uncovered: Duration,
-    /// Whether more than a missing reply to the exporter shows the gap.
+    /// Whether the gap is certain. It is not if the only evidence is that the owner did not reply to the exporter in time.
     #[doc(hidden)]
     pub is_confirmed: bool,
-    /// The seconds of the gap in which no poll has found the owner out of service, because it had recovered by the time of its reply.
-    /// They are passed on once, in [`ServiceRecord::brief_gaps`].
+    /// The seconds of the gap that checks cannot see, because the owner was serving again by the time it replied to the poll. They are
+    /// passed on once, in [`ServiceRecord::brief_gaps`].
     #[doc(hidden)]
     #[serde(skip)]
     pub brief_seconds: f64,
@@ -66,9 +67,9 @@ pub struct StalledOwner {
     pub seconds: f64,
     /// The first poll that the owner has missed because of the stalls.
     pub silent_since: Option<MonotonicTime>,
-    /// The seconds that the missed polls stand for.
+    /// The seconds that the missed polls cover. They are already counted as time without service.
     pub polled_seconds: f64,
-    /// The start and the seconds of each stall that is long enough to be a gap.
+    /// The start and the duration in seconds of each stall that is long enough to be a gap.
     pub long: Vec<(MonotonicTime, f64)>,
 }
 
@@ -94,7 +95,7 @@ pub struct ServiceRecord {
 }
 
 impl ServiceRecord {
-    /// Adds the long stalls of an owner. They replace the gap of the polls that it has missed.
+    /// Adds the long stalls of an owner as gaps. They replace the gap that was recorded for the polls that the owner missed meanwhile.
     pub(super) fn add_stalls(&mut self, stalled: &StalledOwner) {
         let is_own = |gap: &Gap| gap.owner.as_ref() == Some(&stalled.owner);
         let mut uncovered = Duration::ZERO;
@@ -125,7 +126,7 @@ impl ServiceRecord {
                 }),
             }
 
-            // The slow log can show a stall late.
+            // Keeps the gaps sorted by their end, because the slow log can show a stall after later gaps were added.
             Arc::make_mut(&mut self.gaps).sort_by_key(|gap| gap.began_at.plus(gap.duration()));
         }
     }

@@ -1,4 +1,4 @@
-//! Takes the new stalls of the owners of slots as time without service. It makes no difference whether a poll has met a stall.
+//! Turns the new stalls of the owners of slots into time without service, whether or not a poll happened during the stall.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -10,13 +10,14 @@ use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::time::MonotonicTime;
 
-/// Seconds from which a stall is a gap, unless `node_response_seconds` is higher. Common client libraries time out from then on.
+/// A stall counts as a gap from this many seconds, or from `node_response_seconds` if that is higher. Common client libraries time out
+/// after this time.
 const MIN_GAP: f64 = 2.0;
 
 #[derive(Clone, Copy, Debug)]
 struct MissedPolls {
     since: MonotonicTime,
-    /// The seconds that the missed polls stand for. Blind polls do not count.
+    /// The seconds that the missed polls cover, without blind polls, in which no node replied.
     seconds: f64,
 }
 
@@ -55,7 +56,7 @@ impl OwnerStalls {
                 continue;
             }
 
-            // A short stall does not show that the node was blocked during a long silence.
+            // The stalls explain the missed polls only if they cover more than half of that time.
             let silence = silence.filter(|silence| {
                 let blocked: f64 =
                     stalls.iter().filter(|it| it.before > silence.since).map(|it| it.seconds).sum();
