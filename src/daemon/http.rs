@@ -85,7 +85,7 @@ impl ServedCluster {
         Self { labels, ..self }
     }
 
-    /// Records that a poll has ended, with a result or a panic. The loop continues at `next`, after a panic with a delay.
+    /// Records that a poll has ended, with a result or a panic. `next` is when the loop continues: now, or after a delay if it panicked.
     pub fn poll_ended(&self, next: Instant) {
         *self.last_poll_end.lock().unwrap_or_else(PoisonError::into_inner) = Some(next);
     }
@@ -112,7 +112,7 @@ pub type Clusters = Arc<ArcSwap<Vec<ServedCluster>>>;
 /// Keys of the changed settings that a reload cannot apply.
 pub type NeedRestart = Vec<&'static str>;
 
-/// A request to reload the configuration: the channel for its result. `Err` holds the errors in the configuration.
+/// A request to reload the configuration, in the form of the channel that receives its result. `Err` holds the errors in the configuration.
 pub type ReloadRequest = oneshot::Sender<Result<NeedRestart, String>>;
 
 /// The state that all routes share.

@@ -37,7 +37,7 @@ use rce_polling::system_clock;
 
 /// The common beginning of the names of all our crates that write log messages.
 const CRATE: &str = "redis_cluster_exporter";
-/// The HTTP/2 library. It logs a warning for every invalid frame, and with those a client could fill the log.
+/// The name of the HTTP/2 crate, whose warnings are left out. It logs one for every invalid frame, so a client could fill the log.
 const HTTP2_CRATE: &str = "h2";
 /// Name of the field in which `tracing` passes the text of a message.
 const MESSAGE: &str = "message";
@@ -139,7 +139,7 @@ struct LogLine {
 }
 
 impl LogLine {
-    /// Index of `msg`, in whatever order `tracing` passes the fields.
+    /// The index of `msg` in `fields`. It is fixed, in whatever order `tracing` passes the fields.
     const MSG_INDEX: usize = 2;
 
     fn from_event(event: &Event<'_>) -> Self {

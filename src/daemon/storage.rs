@@ -53,7 +53,8 @@ impl Storage {
         &self.directory
     }
 
-    /// The histories of those clusters whose files can be used, and are read in time. `configured` are all clusters.
+    /// Loads the histories of `clusters`, leaving out those whose files are unusable or not read in time. `configured` has all clusters of
+    /// the configuration, and is needed to find the files of renamed ones.
     pub(crate) async fn load(
         &self,
         clusters: &[&Arc<Cluster>],

@@ -14,7 +14,7 @@ use tokio::time::sleep;
 use crate::http::{Clusters, health};
 use rce_cluster::model::log_message;
 
-/// Longest time between two looks at the state of the poll loops.
+/// Longest time between two checks of the poll loops for the watchdog.
 const MAX_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Sends the state of the exporter to systemd.

@@ -36,12 +36,13 @@ pub fn write_completions(shell: CompletedShell) -> String {
     clap_complete::generate(generator, &mut command, PROGRAM, &mut script);
     let script = String::from_utf8_lossy(&script);
     match shell {
-        // clap_complete 4.6 spells the dashes in the name of a program in two ways, so its script would find no flags of commands.
+        // clap_complete 4.6 encodes the dashes in the program name in two different ways, so its script would complete no flags of
+        // subcommands.
         CompletedShell::Bash => {
             script.replace(&PROGRAM.replace('-', "__subcmd__"), &PROGRAM.replace('-', "__"))
         }
         CompletedShell::Zsh => script.into_owned(),
-        // The script finds the command with `argparse`, which refuses flags with dots.
+        // The script finds the subcommand with `argparse`, which refuses flags with dots, so the dots are replaced by dashes.
         CompletedShell::Fish => script
             .replace("(commandline -opc)", "(commandline -opc | string replace -a . -)")
             .replace("_global_optspecs)", "_global_optspecs | string replace -a . -)"),

@@ -115,7 +115,8 @@ fn parse_smtp_server(text: &str) -> Result<String, &'static str> {
     is_valid.then(|| text.to_owned()).ok_or("wanted a host and a port, such as mail.example.com:587")
 }
 
-/// Labels that tell recorded series apart. With one value for all, Prometheus would drop the result of the rule.
+/// The labels that distinguish the recorded series. Users may not set them, because series with equal labels would make Prometheus drop the
+/// result of the rule.
 const RECORDED_LABELS: [&str; 5] = ["redis_cluster", "instance", "cmd", "db", "role"];
 
 fn parse_directory(text: &str) -> Result<PathBuf, &'static str> {

@@ -42,7 +42,7 @@ impl OkToStop {
     }
 }
 
-/// Accepts the name of a node, but no URL with a password: reports repeat the name.
+/// Accepts the name of a node. It refuses a URL with a password, because reports print the name.
 fn parse_node(text: &str) -> Result<String, String> {
     if let Some(address) = Address::from_node_table(text) {
         return Ok(address.to_string());

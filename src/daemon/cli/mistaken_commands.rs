@@ -1,4 +1,5 @@
-//! Words that people take for commands. As arguments they are seeds, and the exporter would look for a host of that name.
+//! Explains words that were probably meant as commands. They are parsed as seeds, so the exporter would otherwise only report an unknown
+//! host.
 
 use clap::{Command, CommandFactory};
 
@@ -37,7 +38,8 @@ const ELSEWHERE: [(&str, &str); 16] = [
 
 /// Accepts a seed, unless it is a command with one wrong letter.
 pub(super) fn parse_seed(text: &str) -> Result<String, String> {
-    // Released versions accept hosts such as `exports`. So such a word is explained as a mistake only if it cannot be resolved.
+    // These three commands are excepted, because released versions accept similar host names, such as `exports`. Such a word is explained
+    // as a mistake only if it cannot be resolved.
     match find_command(|command| {
         !["export", "completions", "repair"].contains(&command) && strsim::levenshtein(text, command) <= 1
     }) {
@@ -48,8 +50,7 @@ pub(super) fn parse_seed(text: &str) -> Result<String, String> {
     }
 }
 
-/// What to use instead of a word that people take for a command; `None` for all other seeds. Such a word can still be the
-/// name of a host.
+/// Returns advice for a seed that cannot be resolved and was probably meant as a command; `None` for all other seeds.
 pub fn explain_mistaken_command(seed: &str) -> Option<String> {
     let word = seed.to_lowercase().replace('_', "-");
     // A word is near to a known one with at most one mistake for each `letters` letters. Two swapped letters are one mistake.

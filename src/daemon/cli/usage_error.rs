@@ -1,4 +1,4 @@
-//! Errors of the command line, without those words of the user that may be a password.
+//! Hides the arguments that may be a password in the errors of the command line parser.
 
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Command, CommandFactory, Error};
@@ -43,8 +43,8 @@ fn find_position(unknown: &str, arguments: &[String]) -> Option<usize> {
     whole.or_else(|| numbered().find(|(_, argument)| argument.starts_with(unknown))).map(|(number, _)| number)
 }
 
-/// An argument without its value, if it is a flag whose name cannot be a secret: it is a single letter, nearly one of our flags, or made
-/// of words that flags commonly have.
+/// Returns the name of a flag without its value, if that name is safe to print: a single letter, close to one of our flags, or made of
+/// words that flags commonly have. Anything else may be a password.
 fn find_flag_name(argument: &str) -> Option<&str> {
     const SEPARATORS: [char; 3] = ['-', '.', '_'];
     let flag = argument.split('=').next()?;

@@ -1,8 +1,7 @@
 //! Access control of the HTTP server by the file of `--web.config.file`: TLS, passwords, a rate limit and response headers.
 //!
-//! With every connection and request, the file is read again if it has changed, or if a file that it names has. A file with errors changes
-//! nothing and is logged once. A file that would turn TLS or passwords off changes nothing either, because a file that is being written is
-//! empty for a moment.
+//! On every connection and request, the file is read again if it has changed, or if a file that it names has changed. A file with errors is
+//! logged once and ignored. So is a file that would turn TLS or passwords off, because a file that is being written is empty for a moment.
 
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
@@ -61,7 +60,7 @@ impl AccessControl {
     /// Reads the file.
     ///
     /// # Errors
-    /// Everything that is wrong with it.
+    /// Returns all errors in the file.
     pub fn open(file: &Path) -> Result<Self, ConfigErrors> {
         let Reading { watched_files, outcome } = web_config::read(file);
         let config = Arc::new(outcome.inspect(log_notes)?);
@@ -164,7 +163,7 @@ fn log_notes(config: &WebConfig) {
     }
 }
 
-/// The protection that the old configuration has and the new one has not.
+/// Names the protection that the `new` configuration would turn off, "TLS" or "passwords"; `None` if there is none.
 fn removed_protection(old: &WebConfig, new: &WebConfig) -> Option<&'static str> {
     if old.tls.is_some() && new.tls.is_none() {
         return Some("TLS");

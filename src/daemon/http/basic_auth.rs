@@ -32,7 +32,7 @@ pub(super) enum PasswordResult {
 pub(super) struct PasswordChecker {
     /// The key of the digests. It is random, so that a digest is worth nothing outside this process.
     key: hmac::Key,
-    /// The digest of each user's last correct password together with its hash.
+    /// For each user, the digest of the bcrypt hash and the last correct password. Including the hash invalidates it when the hash changes.
     correct: Mutex<BTreeMap<String, hmac::Tag>>,
     bcrypt: Arc<Semaphore>,
     /// Limits the passwords that wait for bcrypt, by client address.
@@ -50,7 +50,8 @@ impl PasswordChecker {
         }
     }
 
-    /// Checks a password. An unknown user takes as long as a known one.
+    /// Checks a password. For an unknown user it runs bcrypt on another user's hash, so that the response time does not reveal which users
+    /// exist.
     pub(super) async fn check(
         &self,
         users: &Users,
@@ -110,7 +111,8 @@ impl PasswordChecker {
         Arc::clone(limit).try_acquire_owned().ok()
     }
 
-    /// Returns the number that chooses the hash for an unknown user. A name always gets the same number, and a client cannot predict it.
+    /// Returns the number that selects which user's hash is checked for an unknown `name`. A name always gets the same number, and a client
+    /// cannot predict it.
     fn seed(&self, name: &str) -> u64 {
         let digest = hmac::sign(&self.key, name.as_bytes());
         digest.as_ref().first_chunk().map_or(0, |bytes| u64::from_le_bytes(*bytes))

@@ -17,7 +17,7 @@ use tokio::time::{Instant, timeout};
 use rce_cluster::model::log_message;
 use rce_polling::config::Web;
 
-/// The number of connections from which a client can lose one with an open request at the connection limit. Such a client loses
+/// At the connection limit, a client with at least this many connections loses its oldest ones, even if they have open requests. It loses
 /// one for each 16 that it has: with 48 connections, it loses 3.
 const MANY_CONNECTIONS: usize = 16;
 
@@ -87,7 +87,7 @@ enum Phase {
     Busy,
 }
 
-/// A request that is open until this and all its [`ResponseData`] are dropped.
+/// An open request. It ends when this value and all its [`ResponseData`] are dropped.
 pub(super) struct OpenRequest {
     requests: Arc<Requests>,
     arrived: Instant,
@@ -173,8 +173,8 @@ impl ConnectionTable {
         }
     }
 
-    /// Closes all connections: those without a request at once, the others when their open requests have ended, or their
-    /// time is up.
+    /// Closes all connections. Those that never had a request are closed at once, and the others when their open requests have ended, or
+    /// after `shutdown_timeout`.
     pub(super) async fn shut_down(mut self) {
         for connection in &self.connections {
             match connection.requests.phase() {
@@ -227,7 +227,7 @@ impl Requests {
 }
 
 impl OpenRequest {
-    /// Bytes of the response, which keep the request open until the client has taken them.
+    /// Wraps bytes of the response, so that the request stays open until the client has taken them.
     pub(super) fn response_data(self: &Arc<Self>, bytes: Bytes) -> Bytes {
         Bytes::from_owner(ResponseData { bytes, _request: Arc::clone(self) })
     }

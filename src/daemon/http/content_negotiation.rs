@@ -9,7 +9,7 @@ use rce_output::metrics::ExpositionFormat;
 pub(super) fn metrics_format(headers: &HeaderMap) -> ExpositionFormat {
     let accept = AcceptHeader::parse(headers, header::ACCEPT);
     let openmetrics = accept.quality(&["application/openmetrics-text", "application/*"], "1.0.0");
-    // Browsers and curl send `*/*`: people read text more easily.
+    // `*/*` counts only for the text format, because browsers and curl send it, and people read that format more easily.
     let classic = accept.quality(&["text/plain", "text/*", "*/*"], "0.0.4");
     let is_preferred = openmetrics > 0.0 && openmetrics >= classic;
     if is_preferred { ExpositionFormat::OpenMetrics } else { ExpositionFormat::PrometheusText }
@@ -35,7 +35,7 @@ pub(super) fn accepts_gzip(headers: &HeaderMap) -> bool {
     gzip > 0.0 && gzip >= accept.quality(&["identity"], "")
 }
 
-/// One item of either header.
+/// One item of an `Accept` or `Accept-Encoding` header, such as `text/plain;version=0.0.4;q=0.5`.
 struct Range<'a> {
     name: &'a str,
     version: Option<&'a str>,
@@ -62,7 +62,7 @@ impl<'a> Range<'a> {
     }
 }
 
-/// The items of all values of a header, which mean the same as one list (RFC 9110 §5.3).
+/// The items of a header. Repeated header lines are joined into one list (RFC 9110 §5.3).
 struct AcceptHeader<'a>(Vec<Range<'a>>);
 
 impl<'a> AcceptHeader<'a> {

@@ -8,10 +8,10 @@ use bytes::Bytes;
 use flate2::{Compress, Compression, FlushCompress, Status};
 use zlib_rs::crc32::{crc32, crc32_combine_gen, crc32_combine_op};
 
-/// Higher levels save a few percent of a text of metrics, for several times the work.
+/// The fastest compression level. Higher levels make metrics only a few percent smaller, and take several times as long.
 const LEVEL: Compression = Compression::new(1);
 
-/// Shorter texts are collected before they are compressed, because each call of the compressor takes time.
+/// Writes are buffered up to this many bytes before they are compressed, because each call of the compressor has an overhead.
 const BUFFER_SIZE: usize = 1024;
 
 /// Free bytes that the output has before each call of the compressor. A flush needs more than six.
@@ -21,7 +21,7 @@ const MIN_FREE_OUTPUT: usize = 64;
 const HEADER: [u8; 10] = [0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 0xff];
 
 thread_local! {
-    /// The compressor of the last body. A new one would allocate and clear several hundred kilobytes.
+    /// The compressor of the last body, kept for reuse. A new one would allocate and clear several hundred kilobytes.
     static SPARE_COMPRESSOR: Cell<Option<Compress>> = const { Cell::new(None) };
 }
 
@@ -33,11 +33,12 @@ pub struct GzipWriter(BufWriter<Stream>);
 pub(super) struct CompressedPart {
     bytes: Box<[u8]>,
     checksum: Checksum,
-    /// Joins the checksum of an earlier text with this one. It depends only on the length.
+    /// The precomputed operator that appends the CRC of this part to the CRC of the text before it. It depends only on the length of the
+    /// part.
     crc_operator: u32,
 }
 
-/// What the end of a gzip stream states about its text.
+/// The CRC-32 and the length of a text, as the trailer of a gzip stream has them.
 #[derive(Clone, Copy, Debug, Default)]
 struct Checksum {
     crc: u32,
@@ -119,7 +120,7 @@ impl Checksum {
     }
 }
 
-/// A gzip stream without its end.
+/// A gzip stream that is being written, and has no trailer yet.
 struct Stream {
     compressor: Compress,
     output: Vec<u8>,

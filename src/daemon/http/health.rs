@@ -1,7 +1,7 @@
 //! Health checks: which poll loops are stalled, and which clusters have not been polled yet.
 //!
-//! A loop that panicked is started again by the exporter. It counts neither as stalled nor as not polled yet: restarting the
-//! exporter would not help its cluster, and would cost all others their results.
+//! A loop that panicked is started again by the exporter. It fails neither health check, because restarting the exporter would not help its
+//! cluster, and would lose the results of all other clusters.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -11,10 +11,10 @@ use super::ServedCluster;
 /// Intervals without a completed poll after which a loop is stalled.
 const MAX_MISSED_POLLS: u32 = 3;
 
-/// The health check of the poll loops.
+/// The path of the liveness check, which fails while a poll loop is stalled.
 pub(super) const HEALTHY: &str = "/-/healthy";
 
-/// The health check that waits for the first results.
+/// The path of the readiness check, which fails until every cluster was polled once.
 pub(super) const READY: &str = "/-/ready";
 
 /// The loops that have not completed a poll in the last three intervals, each with the time since its last poll ended or it

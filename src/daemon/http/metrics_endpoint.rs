@@ -39,7 +39,7 @@ pub struct MetricsSource {
     pub now: Now,
 }
 
-/// The newest responses about all clusters, or about one: a body for each set of series and each format, plain and compressed.
+/// Caches the newest `/metrics` bodies of all clusters, or of one: a body for each set of series and each format, plain and compressed.
 #[derive(Debug, Default)]
 pub struct MetricsCache([[[Mutex<CachedBody>; 2]; 2]; 3]);
 
@@ -53,7 +53,7 @@ struct CachedBody {
     unchanged: UnchangedMetrics,
 }
 
-/// Which polls a body shows, and by which wall clock.
+/// Identifies the contents of a cached body: the wall clock, and the time of each cluster's poll. A body is made again if they change.
 type Contents = (WallClock, Vec<MonotonicTime>);
 
 impl MetricsSource {

@@ -105,7 +105,7 @@ async fn page(headers: &HeaderMap, nodes: usize, make: impl FnOnce() -> String +
     protect_page(send(headers, HTML, nodes, make).await)
 }
 
-/// Like [`send`], for a text about these clusters that all clients share.
+/// Like [`send`], but the text about `clusters` is cached in `shared`, so that it is made once for all clients.
 async fn send_shared(
     headers: &HeaderMap,
     content_type: &'static str,

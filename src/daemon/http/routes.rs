@@ -165,7 +165,7 @@ async fn service_discovery(
     let mut targets = Vec::new();
     for cluster in app.clusters.load().iter() {
         let mut labels = json!({ "__param_cluster": &*cluster.name, "redis_cluster": &*cluster.name });
-        // Prometheus would add a label without this prefix to every series.
+        // The prefix `__meta_` keeps Prometheus from adding these labels to every series.
         for (name, value) in cluster.labels.pair_with(ClusterLabels::NAMES) {
             labels[format!("__meta_{name}")] = value.into();
         }

@@ -37,7 +37,7 @@ const MAX_HEADER_SIZE: u16 = 32 << 10;
 /// Requests that an HTTP/2 client may have open on a connection.
 const MAX_STREAMS: u32 = 16;
 
-/// Bytes of request bodies that an HTTP/2 client may send: the least that the protocol allows, since no route reads them.
+/// The HTTP/2 flow control window for request bodies, in bytes. It is the protocol's initial size, because no route reads a body.
 const REQUEST_WINDOW: u32 = 65_535;
 
 /// Time between two checks for connections that have timed out.
@@ -103,7 +103,7 @@ enum Accepted {
     OutOfFiles,
 }
 
-/// The connections of a listener. Never ends: an error is logged, unless the last attempt failed too.
+/// Returns an endless stream of the connections of a listener. Of several errors in a row, only the first is logged.
 fn accept(listener: Arc<TcpListener>) -> impl Stream<Item = Accepted> {
     unfold((listener, false), |(listener, mut is_failing)| async move {
         loop {
@@ -137,7 +137,7 @@ async fn serve_client(
         tracing::debug!(%error, "cannot set TCP_NODELAY");
     }
 
-    // A client that sends nothing gets no buffers, and its task stays small.
+    // Waits for the first byte before the buffers are allocated, so that a client that sends nothing takes little memory.
     stream.peek(&mut [0]).await?;
     Box::pin(serve_requests(stream, client, app, router, requests)).await
 }

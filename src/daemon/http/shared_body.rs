@@ -1,4 +1,4 @@
-//! A page or a JSON reply about many nodes is made once for each poll, however many people read it.
+//! Caches a page or a JSON reply about many nodes, so that it is made once for each poll, however many people read it.
 
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
@@ -11,7 +11,7 @@ use super::body::{Body, BodyError, MANY_NODES};
 use rce_cluster::model::time::{MonotonicTime, Now, WallClock};
 use rce_polling::poll::worker::Worker;
 
-/// Longest time for which a body is served again. Pages state how long ago something was.
+/// How long a cached body is served. It expires even without a new poll, because pages state how long ago something happened.
 const MAX_AGE: Duration = Duration::from_secs(10);
 
 /// What a body shows of a cluster: its name, the time of its poll, and whether that is stale.
@@ -29,7 +29,7 @@ struct MadeBody {
     body: Body,
 }
 
-/// What a client has asked for.
+/// Describes the body that a client needs, for comparison with the cached one.
 pub(super) struct Wanted {
     pub(super) polls: Vec<ShownPoll>,
     pub(super) nodes: usize,
@@ -38,7 +38,8 @@ pub(super) struct Wanted {
 }
 
 impl SharedBody {
-    /// Returns the body, and calls `make` unless it is there already. Other clients wait for it meanwhile.
+    /// Returns the cached body, or calls `make` if it is missing or outdated. Other clients wait meanwhile, and then share the result.
+    /// Bodies about few nodes are not cached.
     pub(super) async fn get(
         &self,
         wanted: Wanted,

@@ -28,8 +28,8 @@ use rce_polling::poll::{Poller, PollerContext};
 
 /// Time limit for counting all keys of a cluster. If it is exceeded, the result of `orphaned_keys` is unknown.
 const KEY_COUNT_TIMEOUT: Duration = Duration::from_secs(10);
-/// The round trips that are added to `KEY_COUNT_TIMEOUT` for a distant cluster. The first number counts round trips to the
-/// slowest owner of slots, and the second round trips to each owner. The resulting time has an upper limit.
+/// For a distant cluster, `KEY_COUNT_TIMEOUT` is extended by 60 round trips to the slowest owner of slots and 20 to each owner, up to
+/// `MAX_KEY_COUNT_TIMEOUT`.
 const KEY_COUNT_ROUND_TRIPS: (u32, u32) = (60, 20);
 const MAX_KEY_COUNT_TIMEOUT: Duration = Duration::from_secs(120);
 
@@ -88,7 +88,7 @@ fn choose_count_timeout(result: &PollResult) -> Duration {
         .min(MAX_KEY_COUNT_TIMEOUT)
 }
 
-/// Polls the seeds. If none replies, tries the addresses in the state file, where only the saved node ids count.
+/// Runs the first poll on the seeds. If none replies, tries the addresses in the state file, and accepts only the saved node ids there.
 async fn poll_first(
     config: &Config,
     cluster: &Arc<Cluster>,
@@ -115,7 +115,7 @@ async fn poll_first(
     (poller, result)
 }
 
-/// Counts again where one count has found orphaned keys, and on replicas that may have kept some.
+/// Counts the keys again, and polls, if one count has found orphaned keys on a node, or if a replica may have kept some.
 async fn confirm_orphaned_keys(poller: &mut Poller, result: PollResult) -> PollResult {
     let found = result
         .history
@@ -151,7 +151,8 @@ fn shorten_limits(cluster: &Cluster) -> Cluster {
     cluster
 }
 
-/// Polls on while a slot has been open since the `first` poll without progress. A migration that works can pause for some seconds.
+/// Keeps polling while a slot has been open without progress since the `first` poll, because a working migration can pause for some
+/// seconds.
 async fn watch_open_slots(poller: &mut Poller, mut result: PollResult, first: MonotonicTime) -> PollResult {
     let mut is_announced = false;
     while has_motionless_slot(&result, first) {
@@ -170,7 +171,7 @@ async fn watch_open_slots(poller: &mut Poller, mut result: PollResult, first: Mo
     result
 }
 
-/// Whether only more time can show that a migration has stalled.
+/// Whether `check` should keep watching: an open slot has made no progress since the `first` poll, and it is too early to call it stalled.
 fn has_motionless_slot(result: &PollResult, first: MonotonicTime) -> bool {
     let is_undecided = |check: &CheckResult| {
         check.check.code == MIGRATION_STALLED.code && matches!(check.state, CheckState::Unknown(_))

@@ -23,13 +23,13 @@ use rce_output::generators::{
 use rce_polling::config::{self, Config, Poll, Sources, Web};
 use scrape_jobs::{adapt_jobs, adapt_recording_intervals};
 
-/// The configuration of Prometheus, which gets the address of the exporter.
+/// The file name of the Prometheus configuration, into which the address of the exporter is inserted.
 pub const PROMETHEUS: &str = "prometheus.yml";
 
-/// The recording rules with the names of redis_exporter, which get the user's labels.
+/// The file name of the recording rules with the metric names of redis_exporter, to which the user's labels are added.
 pub const MIGRATION: &str = "migration/redis-exporter.rules.yml";
 
-/// The configuration of Alertmanager, which gets the receivers.
+/// The file name of the Alertmanager configuration, into which the receivers are inserted.
 const ALERTMANAGER: &str = "alertmanager.yml";
 
 /// The configuration of the exporter. It is never replaced, because it may be the only list of the user's clusters.
@@ -114,7 +114,8 @@ pub fn export(
     Ok(report::format_report(directory, &changes, tasks) + &test_page)
 }
 
-/// Adds the listen address of the exported configuration, unless another one is given: Prometheus goes on scraping that address.
+/// Returns `sources` with the listen address of the earlier exported configuration, unless another address is given. The address is kept
+/// because Prometheus goes on scraping it.
 fn keep_listen_address(sources: &Sources, config: &Config, earlier: &EarlierFiles) -> Sources {
     let mut sources = sources.clone();
     let default = Web::default().listen;
@@ -152,7 +153,7 @@ fn adapt_prometheus(example: &str, target: &str) -> String {
     text.replace(DEFAULT_TARGET, target)
 }
 
-/// Gives the target of each job the label from which alerts take their links.
+/// Adds the label `exporter_url` to the target of each scrape job. Alerts build their links from it.
 fn add_exporter_url(prometheus: String, target: &str, options: &Options) -> String {
     let Some(url) = &options.exporter_url else { return prometheus };
     let line = format!("- targets: [\"{target}\"]\n");
@@ -161,14 +162,14 @@ fn add_exporter_url(prometheus: String, target: &str, options: &Options) -> Stri
     without_hint.replace(&line, &format!("{line}        labels: {{ exporter_url: {} }}\n", json!(url)))
 }
 
-/// Records the statistics of commands as often as they are read.
+/// Sets the interval of the rules that record command statistics to the slow poll interval, at which the exporter reads them.
 fn set_slow_interval(rules: &str, options: &Options) -> String {
     let line = |seconds| format!("interval: {seconds}s\n");
     let default = Poll::default().slow_interval.as_secs();
     rules.replace(&line(default), &line(options.slow_interval_seconds.unwrap_or(default)))
 }
 
-/// Adds the labels to each rule: Prometheus 2 rejects a file with labels for a whole group.
+/// Adds the user's labels to each recording rule. They are not set for the whole group, because Prometheus 2 rejects that.
 fn add_labels(rules: &str, Options { labels, node_labels, .. }: &Options) -> String {
     const EXPRESSION: &str = "        expr: ";
     let mut text = String::new();

@@ -64,8 +64,9 @@ pub async fn check_health(web: &Web) -> Result<(), Unhealthy> {
     Err(Unhealthy::BadResponse(address, join_lines(&answer)))
 }
 
-/// The sources of the exporter that is process 1, or is started by it. The health check of an image has no arguments, and so does
-/// not know the configuration file. `None` if `own` has a file or flags, or outside of such a container.
+/// Finds the configuration sources of the exporter in this container, from the command line of process 1. The health check of an image has
+/// no arguments, so it does not know the configuration file. Returns `None` if `own` has a file or flags, or if process 1 does not run the
+/// exporter.
 #[doc(hidden)]
 pub fn find_sources_of_container(own: &Sources) -> Option<Sources> {
     if own.file.is_some() || !own.flags.is_empty() {
@@ -82,7 +83,7 @@ pub fn find_sources_of_container(own: &Sources) -> Option<Sources> {
     Some(Sources { seeds: own.seeds.clone(), ..cli.sources(own.environment.clone()) })
 }
 
-/// Connects, and returns the response to the request if the server speaks `plain_http`.
+/// Connects to the exporter, and requests `/-/healthy` if it speaks `plain_http`. Otherwise it returns `None` once connected.
 async fn send_request(
     address: SocketAddr,
     plain_http: bool,

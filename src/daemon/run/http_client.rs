@@ -48,7 +48,7 @@ pub(super) enum RequestError {
 }
 
 impl RequestError {
-    /// Keeps only the innermost cause: the errors of hyper around it name no reason.
+    /// Creates the error from the innermost cause of `error`, because hyper's outer errors give no reason.
     fn from_cause(mut error: &dyn Error) -> Self {
         while let Some(cause) = error.source() {
             error = cause;
@@ -126,7 +126,7 @@ pub(super) async fn exchange(
     let mut response = pin!(maybe_done(read_response(sender, request, max_body_bytes)));
     // The result of the connection is ignored, because the response reports the same errors.
     select(&mut response, &mut connection).await;
-    // Taking the connection apart ends it, so the response cannot wait for it forever.
+    // `into_parts` ends the connection, so the response below cannot wait for it forever.
     let unparsed = connection.into_parts().read_buf;
     (&mut response).await;
 

@@ -1,4 +1,4 @@
-//! Asks the exporter that runs on this machine for the names of nodes. It remembers the name of a pod that is gone, and DNS does not.
+//! Asks the exporter that runs on this machine for the host names of nodes. Unlike DNS, it remembers the name of a pod that is gone.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -45,7 +45,7 @@ pub enum MaintenanceError {
     /// The exporter cannot be asked.
     #[error("{0}")]
     Exporter(String),
-    /// The output cannot be written: the exit code.
+    /// The output cannot be written. The value is the exit code.
     #[error("the output cannot be written")]
     Output(u8),
 }
@@ -201,7 +201,7 @@ pub async fn plan_restart(config: &Config, command: &PlanRestart) -> Result<Outp
     {
         return Err(MaintenanceError::UnknownNodes(zone));
     }
-    // JSON goes to a script, so the operator would not see the reasons in it.
+    // The reasons also go to standard error, because JSON is usually read by a script, and the operator would not see them.
     if matches!(command.format, ReportFormat::Json) {
         for why in &missing {
             output::print_error(&format!("no plan: {why}"));

@@ -7,8 +7,8 @@ use std::io::{self, ErrorKind, Write};
 use super::exit_code::CLOSED_PIPE;
 use rce_cluster::model::control_characters::{escape_in_json, replace_in_lines};
 
-/// Writes `text` to standard output, and returns the exit code. That is `done` after a success. After an error it is `failed`,
-/// and the reason goes to standard error. A closed pipe, as with `| head`, has an exit code of its own and no message.
+/// Writes `text` to standard output, and returns the exit code: `done` after a success, and `failed` after an error, whose reason goes to
+/// standard error. A closed pipe, as with `| head`, has an exit code of its own and no message.
 pub fn print(text: &str, done: u8, failed: u8) -> u8 {
     print_with_colours(&replace_in_lines(text), done, failed)
 }

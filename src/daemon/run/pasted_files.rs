@@ -1,4 +1,4 @@
-//! Reads what `check --from` names if that is no capture: files with pasted text, folders of them, and standard input.
+//! Reads the input of `check --from` that is not a capture: files with pasted text, folders of them, and standard input.
 
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
@@ -69,9 +69,9 @@ pub fn check_pastes(settings: &AnalysisSettings, paths: &[PathBuf]) -> anyhow::R
 #[derive(Default)]
 struct Files {
     texts: Vec<PastedText>,
-    /// Sentences about the files that are not judged.
+    /// Sentences for the report about the files that were skipped or empty.
     remarks: Vec<String>,
-    /// Whether a `nodes.conf` is empty. A server starts with it, as a new node.
+    /// Whether a `nodes.conf` is empty. A server accepts such a file, and starts as a new node.
     has_empty_table: bool,
 }
 
@@ -98,7 +98,7 @@ impl Files {
             let why = match read_file(&file, MAX_BYTES) {
                 _ if is_copy(&file) => "it is a copy of the file next to it",
                 Err(error) if error.kind() == ErrorKind::FileTooLarge => "it is too large",
-                // A crash can leave zero bytes in a `nodes.conf`.
+                // Zero bytes mark a file as binary, except in a `.conf` file, because a crash can leave them in a `nodes.conf`.
                 Ok(bytes) if !has_ending(&file, "conf") && convert_to_utf8(bytes.clone()).contains(&0) => {
                     "it is no text"
                 }
@@ -140,7 +140,7 @@ fn has_ending(file: &Path, ending: &str) -> bool {
     file.extension().is_some_and(|own| own.eq_ignore_ascii_case(ending))
 }
 
-/// The wanted regular files below a folder, by name and without hidden ones. It stops after more than [`MAX_NODES`].
+/// Lists the wanted regular files below a folder, sorted by name and without hidden ones. It stops once it has more than [`MAX_NODES`].
 fn list_files(folder: &Path, depth: usize, is_wanted: &dyn Fn(&Path) -> bool) -> io::Result<Vec<PathBuf>> {
     let mut paths = Vec::new();
     for entry in std::fs::read_dir(folder)? {

@@ -48,7 +48,7 @@ struct PollLoop {
 }
 
 impl PollLoops {
-    /// No poll loops yet. They will count polls and errors in `exporter_metrics`.
+    /// Creates the set without any poll loop. The loops will count polls and errors in `exporter_metrics`.
     pub(super) fn new(exporter_metrics: Arc<ExporterMetrics>) -> Self {
         Self {
             exporter_metrics,
@@ -110,8 +110,8 @@ impl PollLoops {
         }
     }
 
-    /// The name under which each renamed cluster is polled now, by its new name. A cluster counts as renamed if it has a seed of a
-    /// running cluster that does not continue under its own name.
+    /// Maps the new name of each renamed cluster to its old name. A cluster counts as renamed if it has a seed of a running cluster that
+    /// does not continue under its own name.
     fn find_former_names(&self, config: &Config) -> BTreeMap<Arc<str>, Arc<str>> {
         let mut ended = Vec::from_iter(self.running.values().map(|running| &running.supervisor.cluster));
         let mut begun = Vec::new();
@@ -193,7 +193,7 @@ impl PollLoops {
                     tracing::error!(event = log_message::POLL_LOOP_PANICKED, cluster = &*name, %error, "the poll loop ended by a panic");
                 }
             }
-            // In the new configuration, the nodes of this cluster may belong to another one.
+            // Forgets the nodes of this cluster, because in the new configuration they may belong to another one.
             self.other_clusters.remove(&name);
         }
         stopped

@@ -12,11 +12,11 @@ use rce_output::status::render_plain_text;
 use rce_polling::config::{self, Cluster, Config, ConfigErrors, Sources};
 use rce_polling::poll::analysis_settings;
 
-/// Precedes the commands that create the exporter's user, if they name the user of the configuration.
+/// The warning before the commands that create the exporter's ACL user, shown if they name the user of the configuration.
 const CAUTION_FOR_OWN_USER: &str = "Caution: The commands with PASSWORD name the user of your configuration, and take all other permissions \
                                     from it. Do not run them if an application or a person has the same user.";
 
-/// Returns plain text for a terminal. Programs get the Markdown.
+/// Converts Markdown to plain text if standard output is a terminal. Otherwise it returns the Markdown unchanged.
 pub fn format_for_output(markdown: &str) -> String {
     if !io::stdout().is_terminal() {
         return markdown.to_owned();
@@ -54,9 +54,9 @@ pub fn describe_access(reference: &str, sources: &Sources) -> String {
     format!("{reference}\n## Permissions for your watched keys\n\n```{lines}```\n")
 }
 
-/// Makes the commands that create the exporter's user name the configured one, if all clusters have the same. They never name
-/// `default`, because they take all other permissions away, and applications may use that user. The text then begins with a
-/// caution, after `caution_mark`.
+/// Inserts the configured user name into the ACL commands in `text`, if all clusters have the same user. The text then begins with
+/// `caution_mark` and a warning. The user `default` is never inserted, because the commands remove all other permissions, and applications
+/// may use that user.
 pub(super) fn insert_configured_user(text: &str, clusters: &[Arc<Cluster>], caution_mark: &str) -> String {
     let users = clusters.iter().map(|cluster| find_printable_user(cluster));
     let Ok(Some(user)) = users.dedup().exactly_one() else { return text.to_owned() };

@@ -20,13 +20,13 @@ use rce_polling::config::{Cluster, Poll};
 use rce_polling::panics::{choose_restart_pause, panic_message};
 use rce_polling::poll::{Poller, PollerContext};
 
-/// How long after the start a state file counts as the possible cause of panics.
+/// For this long after a poll loop starts, its restored state file counts as a possible cause of panics.
 const STATE_SUSPECTED_FOR: Duration = Duration::from_secs(600);
 
 /// The number of panics within `STATE_SUSPECTED_FOR` at which the restored history is dropped.
 const MAX_PANICS_WITH_STATE: u32 = 3;
 
-/// What every start of the poll loop of one cluster needs.
+/// Runs the poll loop of one cluster, and holds what is needed to start it again after a panic.
 #[derive(Clone)]
 pub(super) struct Supervisor {
     pub(super) cluster: Arc<Cluster>,
@@ -78,7 +78,7 @@ impl Supervisor {
             let has_result = results.has_changed().unwrap_or(false);
             history = poller.into_history();
             let Err(panic) = ended else {
-                // Without a result, the history is that of the file, or a panic has left it half updated.
+                // The history is saved only if a poll has completed. Otherwise it equals the file, or a panic has left it half updated.
                 if has_result && let Some(saver) = saver {
                     saver.save(&history);
                 }

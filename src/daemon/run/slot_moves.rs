@@ -23,7 +23,7 @@ use rce_trackers::previous_poll::PreviousPoll;
 /// Time limit for counting the keys of a cluster whose servers have no CLUSTER SLOT-STATS.
 const KEY_COUNT_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Number of parts of the interval for which the CPU time of slots is read.
+/// The poll interval is split into this many parts, and the CPU time of the slots is read after each.
 const PARTS: u32 = 5;
 
 /// The plan for one cluster, or why there is none.

@@ -37,8 +37,8 @@ impl WebServer {
         this
     }
 
-    /// Applies new settings, and returns the names of those that need a restart. Access control is one of them, so that a
-    /// configuration that is only half written cannot disable it.
+    /// Applies new settings, and returns the names of the changed settings that need a restart. The path of the web configuration is one of
+    /// them, so that a half-written configuration cannot turn off access control.
     pub(super) fn apply(&mut self, settings: &Web) -> NeedRestart {
         let mut next = settings.clone();
         let mut unchanged = Vec::new();
@@ -54,7 +54,7 @@ impl WebServer {
         match next.listen.iter().map(|address| self.listen(*address)).collect() {
             Ok(listeners) => self.listeners = listeners,
             Err(error) => {
-                // If a new address overlaps with a previous one, the program that already uses it is this one.
+                // The message mentions a restart, because the new address may overlap with one on which this exporter still listens.
                 tracing::error!(event = log_message::LISTEN_FAILED, %error, "cannot listen on the new addresses: the previous ones stay in use until a restart");
                 next.listen.clone_from(&self.settings.listen);
                 unchanged.push("web.listen_address");

@@ -26,7 +26,7 @@ const MAX_SIZE: u64 = 64 << 20;
 /// Why a state file was not read or not saved.
 #[derive(Debug, thiserror::Error)]
 pub enum FileError {
-    /// The system refused.
+    /// An operation of the file system has failed.
     #[error("cannot {action} {}: {error}", path.display())]
     System {
         /// What was tried, as a verb.
@@ -54,7 +54,7 @@ pub enum FileError {
     /// Reading or writing has not ended in time.
     #[error("the disk does not respond")]
     Hangs,
-    /// Using the state has met a bug.
+    /// Reading, saving or using the state has caused a panic.
     #[error("it makes the exporter panic")]
     Panicked,
 }
@@ -71,7 +71,7 @@ pub struct StateFile {
     directory: PathBuf,
     stem: String,
     lock: Option<File>,
-    /// Whether the file was found to be missing or usable while the lock was held.
+    /// Whether a save may overwrite the file without checking it, because it was missing or usable while this lock was held.
     is_replaceable: bool,
 }
 
@@ -97,13 +97,13 @@ impl StateFile {
         Some(self.read().ok()??.0)
     }
 
-    /// Replaces the file at once. Returns its size in bytes.
+    /// Replaces the file atomically. Returns its size in bytes.
     ///
     /// # Errors
     /// Another exporter has the lock, or the disk refuses. The previous file is then unchanged.
     pub fn save(&mut self, state: &SavedState) -> Result<usize, FileError> {
         self.lock()?;
-        // The previous holder of the lock may have been a newer version.
+        // An unusable file is set aside and not overwritten, because a newer version may have written it while it held the lock.
         if !self.is_replaceable
             && let Err(error) = self.read()
         {
@@ -125,7 +125,7 @@ impl StateFile {
         saved
     }
 
-    /// Sets the file aside, or else reports that it is not used.
+    /// Renames the file so that it is not read again. If that fails, only logs that it was not read.
     pub(super) fn reject(&mut self, error: &FileError) {
         if self.lock().and_then(|()| self.set_aside(error)).is_err() {
             let cluster = &*self.cluster;
@@ -154,7 +154,7 @@ impl StateFile {
         let created = DirBuilder::new().recursive(true).mode(0o700).create(&self.directory);
         created.map_err(cannot("create the directory", &self.directory))?;
 
-        // Without `read`, opening a pipe would block.
+        // The file is also opened for reading, because opening a named pipe only for writing would block.
         let opened = File::options().read(true).append(true).create(true).mode(0o600).open(&path);
         let lock = opened.map_err(cannot("write", &path))?;
         lock.try_lock().map_err(|error| match error {

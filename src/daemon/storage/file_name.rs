@@ -1,11 +1,11 @@
-//! The part of a file name that stands for a cluster.
+//! Converts the name of a cluster into a safe stem for its file names.
 
 use ring::digest::{SHA256, digest};
 
-/// Characters of a name that stand before its hash.
+/// The most characters of a cluster name that are kept in the stem, before its hash.
 const MAX_READABLE: usize = 64;
 
-/// Bytes of the hash.
+/// The number of bytes of the SHA-256 hash that are kept in the stem.
 const HASH_BYTES: usize = 16;
 
 /// Converts the name of a cluster into the stem of a file name. A simple name such as `orders-eu.1` stays as it is. Any other name gets a

@@ -51,11 +51,11 @@ impl KnownFiles {
         Self(files)
     }
 
-    /// The file of another name that has a seed of this cluster, unless the cluster has a newer file of its own.
+    /// Finds the file of another cluster name that shares a seed with this cluster; `None` if the cluster's own file is at least as new.
     pub(super) fn find_by_seeds(&self, cluster: &str) -> Option<&Path> {
         let stem = to_file_stem(cluster);
         let other = self.find_newest(&stem, |file| file.wanted_by.contains(&stem))?;
-        // If two clusters have swapped their names, the file of this name is about the other one.
+        // The own file is ignored if only other clusters share its seeds, as happens when two clusters swap their names.
         let own =
             self.0.iter().find(|file| file.stem == stem && (file.is_in_use() || file.wanted_by.is_empty()));
         own.is_none_or(|own| own.identity.polled_at < other.identity.polled_at)

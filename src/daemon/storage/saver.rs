@@ -1,4 +1,4 @@
-//! The side of the storage that a poll loop uses. It never waits.
+//! Lets a poll loop hand its state to the storage thread, without ever waiting for the disk.
 
 use std::sync::{Arc, mpsc};
 
@@ -40,7 +40,8 @@ impl Saver {
         }
     }
 
-    /// Saves the history, unless the file must stay as it is. Returns whether a save has begun.
+    /// Hands the history to the storage thread, and returns whether it did. Nothing is saved before the first poll, or while the restored
+    /// state still waits for its nodes to reply.
     pub(crate) fn save(&self, history: &History) -> bool {
         let Some(state) = history.to_state(&self.cluster.seeds) else { return false };
         self.status.start();

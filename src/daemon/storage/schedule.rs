@@ -27,10 +27,10 @@ const PAUSE_PER_NODE: Duration = Duration::from_millis(30);
 /// Longest time between two saves, unless the poll interval is longer.
 const MAX_PAUSE: Duration = Duration::from_secs(180);
 
-/// Time between two saves while requests fail, so that a killed exporter loses little of their record.
+/// Time between two saves while client requests fail, so that little of the incident's record is lost if the exporter is killed.
 const PAUSE_DURING_HARM: Duration = Duration::from_secs(15);
 
-/// Time after which a save that still runs counts as failed. It counts again whenever this time has passed once more.
+/// A save that is still running counts as a failure each time this much time has passed.
 const MAX_SAVE_TIME: Duration = Duration::from_secs(30);
 
 /// How the last save has ended.
@@ -50,7 +50,7 @@ pub(super) enum SaveAction {
     ReportHang,
 }
 
-/// The parts of a poll that must not be minutes old in the file when the exporter is killed.
+/// The parts of a poll whose change triggers an early save, because they must not be minutes old if the exporter is killed.
 #[derive(Clone, Debug)]
 pub(super) struct Facts {
     events: Arc<EventLog>,
@@ -77,7 +77,7 @@ impl Facts {
     }
 
     fn differ_from(&self, saved: &Self) -> bool {
-        // The event log is copied when it changes, because `saved` shares it. So a comparison of the pointers is enough.
+        // Comparing the pointers is enough: `saved` shares the event log, so any change has made a copy of it.
         !Arc::ptr_eq(&self.events, &saved.events)
             || self.due_alerts != saved.due_alerts
             || self.has_failures != saved.has_failures

@@ -1,4 +1,4 @@
-//! How the last save of a cluster has ended: counted, and logged when it changes.
+//! Tracks the outcome of the last save of a cluster. Every save is counted, and an error is logged only when it differs from the last one.
 
 use std::fmt::Display;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -7,7 +7,7 @@ use super::schedule::SaveOutcome;
 use rce_cluster::model::log_message;
 use rce_polling::exporter_metrics::ClusterCounters;
 
-/// Shared by the poll loop of a cluster and the thread that saves.
+/// The outcome of the last save of a cluster, shared by its poll loop and the storage thread.
 pub(super) struct SaveStatus {
     pub(super) cluster: Arc<str>,
     counters: Arc<ClusterCounters>,

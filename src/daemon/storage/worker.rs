@@ -37,7 +37,7 @@ pub(super) enum StorageJob {
 pub(super) struct LoadedState {
     pub(super) history: History,
     pub(super) saved_at: WallTime,
-    /// The file, if it has an earlier name of the cluster.
+    /// The path of the file, if it was saved under an earlier name of the cluster.
     pub(super) former_file: Option<PathBuf>,
     node_ids: Vec<NodeId>,
 }
@@ -59,11 +59,11 @@ struct StorageWorker {
     directory: PathBuf,
     files: BTreeMap<Arc<str>, StateFile>,
     known_files: KnownFiles,
-    /// The node ids in the state with which each cluster has begun, until it saves other ones. They are empty without a state.
+    /// The node ids in the loaded state of each cluster; empty if it had no state. The entry is removed once the cluster saves other nodes.
     loaded_ids: BTreeMap<Arc<str>, Vec<NodeId>>,
 }
 
-/// Starts the thread. If the system refuses, no job can be sent.
+/// Starts the storage thread, and returns the sender for its jobs. If the thread cannot be started, every send fails.
 pub(super) fn start(directory: PathBuf) -> mpsc::Sender<StorageJob> {
     let (sender, jobs) = mpsc::channel();
     let mut worker = StorageWorker {
@@ -127,7 +127,7 @@ impl StorageWorker {
             .ok()?
     }
 
-    /// Warns once if a cluster has begun without a state of its nodes, although a file of another name has one.
+    /// Warns once if the state of these nodes was not loaded, although a file of another cluster name has it.
     fn report_unused_file(&mut self, cluster: &str, state: &SavedState) {
         let Some(loaded) = self.loaded_ids.get(cluster) else { return };
         let ids = state.list_node_ids();

@@ -21,7 +21,8 @@ const VERSION: u32 = 1;
 /// Largest file that is compared, in bytes. `export` has written no larger file.
 const MAX_SIZE: u64 = 16 << 20;
 
-/// The hashes of the files of those versions that wrote no record, each with the name of its file.
+/// The hashes and names of the files that early versions exported. These versions wrote no record, so this list shows that a file is
+/// unedited.
 const RELEASED_HASHES: &str = include_str!("released_hashes.txt");
 
 /// What the last `export` into a directory has done.
@@ -40,11 +41,11 @@ pub(super) struct ExportedFile<'a> {
     pub(super) may_replace: bool,
 }
 
-/// What has happened to the files that existed.
+/// What an export has done with the files that already existed.
 #[derive(Default)]
 pub(super) struct Changes<'a> {
     pub(super) renewed: Vec<&'a str>,
-    /// Edited files for which there is nothing new.
+    /// Files that the user has edited, and whose exported content has not changed since the last export.
     pub(super) kept: Vec<&'a str>,
     /// Edited files whose new version stands next to them, with the ending `.new`.
     pub(super) to_merge: Vec<&'a str>,
@@ -130,7 +131,7 @@ pub(super) fn read_file(path: &Path) -> anyhow::Result<Option<Vec<u8>>> {
     Ok(Some(bytes))
 }
 
-/// Writes all texts into temporary files, and only then gives these their names.
+/// Writes all texts into temporary files, and renames them only when all are written, so that a failed write changes no file.
 fn replace_all(writes: &[(PathBuf, &str)]) -> anyhow::Result<()> {
     let mut temporary = TemporaryFiles(Vec::new());
     for (path, text) in writes {
@@ -146,7 +147,7 @@ fn replace_all(writes: &[(PathBuf, &str)]) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Hidden files, each with the path that it is for. Those that still exist at the end are removed.
+/// Pairs of a temporary file and its final path. Dropping this removes the temporary files that were not renamed.
 struct TemporaryFiles(Vec<(PathBuf, PathBuf)>);
 
 impl TemporaryFiles {

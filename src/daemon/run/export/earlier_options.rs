@@ -10,7 +10,7 @@ use super::options::Options;
 use crate::cli::Scrape;
 use rce_polling::config::{self, Config, Poll, Sources};
 
-/// Where the example lets Prometheus scrape the exporter.
+/// The address at which the example configuration of Prometheus scrapes the exporter.
 pub(super) const DEFAULT_TARGET: &str = "localhost:19121";
 
 /// The name of the exporter's scrape job in the example.
@@ -68,7 +68,7 @@ impl EarlierFiles {
         Some(if has_job("other") { Scrape::Split } else { Scrape::Rules })
     }
 
-    /// The interval of the second group, which records the statistics of commands.
+    /// Reads the slow poll interval from the second rule group, which records the statistics of commands.
     fn find_slow_interval(&self) -> Option<u64> {
         self.migration["groups"][1]["interval"].as_str()?.strip_suffix('s')?.parse().ok()
     }

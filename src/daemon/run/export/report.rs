@@ -20,7 +20,7 @@ const CONTENTS: &str = "
 
 const OPSGENIE_ENDS: &str = "Opsgenie shuts down on 5 April 2027; docs/reference/notifications.md shows how to send to Jira Service Management instead";
 
-/// The text after the files were written.
+/// Formats the report that is printed after the files were written.
 pub(super) fn format_report(directory: &Path, changes: &Changes<'_>, mut tasks: Vec<String>) -> String {
     let mut text = format!("Written to {}:{CONTENTS}", directory.display());
     for (heading, names) in [("Renewed", &changes.renewed), ("Kept with your changes", &changes.kept)] {
@@ -36,7 +36,7 @@ pub(super) fn format_report(directory: &Path, changes: &Changes<'_>, mut tasks: 
     text + &tasks.iter().map(|task| format!("To do: {task}\n")).join("")
 }
 
-/// What the receivers lack.
+/// Lists what the user still has to do before the receivers work, such as writing a secret into its file.
 pub(super) fn list_receiver_tasks(receivers: &Receivers, secrets: &Path) -> Vec<String> {
     let mut tasks = Vec::new();
     for priority in Severity::ALL {

@@ -8,8 +8,8 @@ const OTHER_INTERVAL_SECONDS: u64 = 30;
 /// The line of the example's job before which the parameter is inserted.
 const TARGETS: &str = "\n    static_configs:";
 
-/// The job for the series that no alert rule reads. Its `up` keeps the name of this job, so the rules, which join `up` and
-/// `rediscluster_up` by `job`, do not take it for an exporter.
+/// The scrape job for the series that no alert rule reads. Its series are relabelled to the main job, but its `up` is not. So the rules,
+/// which join `up` and `rediscluster_up` by `job`, do not take it for a second exporter.
 const OTHER_JOB: &str = r#"
   # The series that no alert rule reads, for the dashboards. Keep the targets and their labels equal in both jobs.
   - job_name: redis-cluster-other
@@ -37,7 +37,8 @@ pub(super) fn adapt_jobs(example: &str, scrape: Scrape, target: &str) -> String 
     }
 }
 
-/// Lets no group of recording rules run more often than its series are scraped: `irate()` of a value that is recorded twice is 0.
+/// With `--scrape split`, raises the interval of each rule group to that of the slower job. Otherwise one scraped value would be recorded
+/// twice, and `irate()` would give 0.
 pub(super) fn adapt_recording_intervals(rules: &str, scrape: Scrape) -> String {
     const INTERVAL: &str = "    interval: ";
     let mut text = String::new();
