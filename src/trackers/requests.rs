@@ -1,6 +1,7 @@
 //! The requests of applications: how many succeed, how many fail and with which error, what is usual, and paused writes.
 //!
-//! Other modules may read `NodeRequests` and `WritePauses`, and watch with a `FallWatch` whether a sign of trouble costs requests.
+//! Other modules may read `NodeRequests` and `WritePauses`. With a `FallWatch`, they can find out whether the successful requests fell
+//! when a symptom such as slow replies appeared.
 
 mod attribution;
 mod baseline;

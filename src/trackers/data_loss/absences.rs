@@ -1,9 +1,9 @@
-//! Follows what a node misses while it neither serves its shard nor receives its writes. The steps rescue its keys only if it has
-//! writes that its *successor* never got, or if that successor has lost something since. The successor is the node that serves
-//! the shard now.
+//! Tracks what a node misses while it neither serves its shard nor receives the shard's writes. Its *successor* is the node that serves
+//! the shard now. The steps of a finding rescue the absent node's keys only if that node has writes that the successor never got, or if
+//! the successor has lost keys since.
 //!
-//! A successor loses something in a flush, in a start without a complete file, or when slots leave it without a migration. Keys
-//! that clients delete are no loss, so the numbers of keys of two nodes are never compared.
+//! A successor loses keys in a flush, in a restart without a complete AOF or RDB file, or when slots leave it without a migration. Keys
+//! that clients delete are not a loss, so this module never compares the numbers of keys of two nodes.
 
 mod dataset;
 
@@ -27,7 +27,7 @@ use rce_cluster::shard::DELETING_COMMANDS;
 /// The commands that a source runs when slots leave it with their keys.
 pub const MIGRATING_COMMANDS: [&str; 3] = ["migrate", "cluster|migrateslots", "cluster|syncslots"];
 
-/// What has happened since a node last had the keys of its shard.
+/// What has happened in a shard since one of its nodes was last up to date with it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Absence {
     pub successor: NodeId,
@@ -41,7 +41,7 @@ pub struct Absence {
     pub has_missed_loss_of_slots: bool,
     /// Slots have left the successor in a migration.
     pub has_missed_migration: bool,
-    /// The calls of [`DELETING_COMMANDS`] that the successor was seen to run.
+    /// The number of calls of [`DELETING_COMMANDS`] that the exporter has seen on the successor during the absence.
     pub missed_deletes: u64,
 }
 
@@ -55,7 +55,7 @@ pub(crate) struct LossFacts<'a> {
     pub(crate) writes: &'a ClientWrites,
 }
 
-/// An owner of slots at one of its replies.
+/// The slots and the migration counter of a primary, as one of its replies showed them.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct OwnerState {
     at: MonotonicTime,
@@ -70,15 +70,15 @@ impl OwnerState {
     }
 }
 
-/// What is known of the keys of one node.
+/// What is known about one node's copy of its shard's data: how recent it is, and when the shard last lost keys.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 struct NodeCopy {
     /// The node that serves the shard of this node. It may be this node itself.
     owner: Option<NodeId>,
     dataset: Dataset,
-    /// The position of the node at its last reply as the owner, or as a replica with a link.
+    /// The replication position of the node at its last reply as the shard's primary, or as a connected replica.
     position: Option<Position>,
-    /// The latest state of the owner up to which this node has applied the owner's writes.
+    /// The most recent reply of the shard's primary whose writes have all reached this node.
     applied: Option<OwnerState>,
     since_applied: SinceApplied,
     /// The last poll in which this node lost keys as the owner, or in which the owner that it has replaced lost keys.
@@ -87,7 +87,7 @@ struct NodeCopy {
     lost_slots_at: Option<MonotonicTime>,
 }
 
-/// What has happened to a node since it last had the writes of its shard.
+/// What has happened to a node since it was last up to date with its shard. It is reset when the node catches up.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 struct SinceApplied {
     was_owner: bool,
@@ -102,7 +102,7 @@ struct SinceApplied {
     has_missed_migration: bool,
     /// Whether the exporter was away for so long that it may have missed a loss.
     is_unobserved: bool,
-    /// The successor, and its calls of [`DELETING_COMMANDS`] when they were first read.
+    /// The successor, and its number of calls of [`DELETING_COMMANDS`] at the first reading. Later deletes are counted from that number.
     #[serde(skip)]
     first_deletes: Option<(NodeId, u64)>,
 }
@@ -137,7 +137,7 @@ impl AbsenceTracker {
             }
         }
 
-        // A replica is compared with the previous reply of its primary, so the owners come second.
+        // The owners are updated after the other nodes, because each replica must be compared with the previous reply of its primary.
         let (owners, others): (Vec<_>, Vec<_>) = view.members.iter().partition(|it| is_owner(view, it));
         let mut away = Vec::new();
         for member in others {
@@ -168,8 +168,9 @@ impl AbsenceTracker {
         }
     }
 
-    /// Whether the new process of a restarted node has all keys that any node of its shard had. The offset of the last poll proves
-    /// that only if no replica had a link, because such a replica can have later writes.
+    /// Whether a restarted node has come back with all keys that any node of its shard had. A complete AOF proves that. So does a file
+    /// with the offset of the node's last reply, but only if no replica was connected then, because a replica may have received later
+    /// writes.
     fn is_complete(&self, member: &Member, start: &Start) -> bool {
         let own = self.nodes.get(&member.id).filter(|node| node.owner == Some(member.id));
         let Some(last) = own.and_then(|node| node.position.as_ref()) else { return start.has_all_keys };
@@ -185,7 +186,7 @@ impl AbsenceTracker {
             old.position.as_ref().is_some_and(|last| last.was_reached_by(new, writes) == Some(true));
         promoted.since_applied.is_incomplete &= !has_all;
 
-        // A replica that has missed a loss still has the keys.
+        // The promoted replica inherits a loss of keys only if it has replicated that loss. Otherwise it still has the keys.
         let applied_at = promoted.applied.as_ref().map(|state| state.at);
         let is_copied = |at: &MonotonicTime| has_all || applied_at.is_some_and(|applied| *at <= applied);
         promoted.lost_keys_at = old.find_last_loss().filter(is_copied).max(promoted.lost_keys_at);
@@ -293,7 +294,7 @@ impl AbsenceTracker {
 }
 
 impl NodeCopy {
-    /// Returns the start that this poll is the first to show.
+    /// Updates what is known about the node's process. Returns a `Start` if this poll is the first to show a restart.
     fn follow_process(
         &mut self,
         member: &Member,
@@ -311,7 +312,7 @@ impl NodeCopy {
             self.lost_keys_at = self.lost_keys_at.max(start.unexplained_fall_at);
         }
 
-        // The loser of a split brain is no voting primary, and accepts writes all the same.
+        // A node need not be a voting primary to count here, because the loser of a split brain is not one and still accepts writes.
         if member.owns_slots() && member.cluster_info().is_some_and(|info| info.state_ok) {
             since.was_owner = true;
             since.was_replicated = false;
@@ -339,11 +340,12 @@ impl NodeCopy {
         self.lost_keys_at.max(self.dataset.unexplained_fall_at)
     }
 
-    /// Decides whether a former primary that waits for a sync has writes that its successor lacks. A restart can have replaced its
-    /// replication id. After a restart, the polls before its failure therefore decide.
+    /// Decides whether a former primary that waits for a sync has writes that its successor lacks. A restart can replace the replication
+    /// id, which makes the two nodes incomparable. So a restarted node has no such writes if a replica got its last writes before it
+    /// failed.
     fn follow_own_writes(&mut self, member: &Member, successor: &Member, writes: &ClientWrites) {
         let since = &mut self.since_applied;
-        // The winner of a split brain can fail before the loser has copied it.
+        // The node is also judged if its successor has failed, because the winner of a split brain can fail before the loser has synced.
         let can_judge = successor.replication().is_some() || (successor.is_failed && !member.is_link_up());
         if since.was_owner && member.link().is_some() && can_judge {
             let is_replicated = since.was_replicated && since.has_restarted;
@@ -364,7 +366,8 @@ impl NodeCopy {
         calls - first.get_or_insert((successor.id, calls)).1
     }
 
-    /// Returns whether slots have left the successor without a migration, or may have: its commands are not read in every poll.
+    /// Returns whether slots have left the successor without a migration. INFO commandstats, which shows a migration, is not read in
+    /// every poll. So until it is read, slots that have left count as lost.
     fn follow_slots(&mut self, view: &ClusterView, successor: &Member) -> bool {
         let Some(applied) = &mut self.applied else { return false };
         let taken = applied.slots.difference(&successor.slots).intersection(&view.coverage.covered);

@@ -1,7 +1,7 @@
 //! Finds where the writes of clients end in a replication history. Pings and expiries advance the offset, too, so a node can be
 //! ahead of another one without having a write that the other one lacks.
 //!
-//! Each part of a history may have writes, unless two replies of its primary prove that it has none.
+//! Every range of offsets is assumed to contain writes of clients, unless two replies of the primary prove that it has none.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -36,21 +36,23 @@ impl ClientWrites {
         }
     }
 
-    /// The offset at which the writes of clients end, in a history up to `offset`.
+    /// Returns the offset at which the last write of a client ends, in the history with the replication `id` up to `offset`. For example,
+    /// if the offsets 900 to 1000 hold only pings, the result for 1000 is 900.
     pub(super) fn find_last_write(&self, id: &str, offset: u64) -> u64 {
         let known =
             self.without_writes.values().filter(|(own, range)| range.contains(&offset) && **own == *id);
         known.map(|(_, range)| *range.start()).min().unwrap_or(offset)
     }
 
-    /// The bytes up to the last write of a client that `node` has and `other` lacks; `None` if their replies do not show that.
+    /// Measures how many bytes of the replication stream `other` lacks, up to the last client write on `node`. Returns `None` if their
+    /// replies do not show that.
     pub fn measure_own_writes(&self, node: &Member, other: &Member) -> Option<u64> {
         let own = node.replication()?;
         other.measure_missing(&own.replid, self.find_last_write(&own.replid, own.offset?))
     }
 }
 
-/// The history and the offsets of two replies of one process, if no client has written between them.
+/// Returns the replication id of a primary and its range of offsets between two replies, if no client has written in that time.
 fn find_offsets_without_writes<'a>(
     before: &NodeSnapshot,
     now: &'a NodeSnapshot,
@@ -60,7 +62,7 @@ fn find_offsets_without_writes<'a>(
 
     let has_saved = ["rdb_last_save_time", "rdb_saves"].iter().any(|it| before.text(it) != now.text(it));
     let is_unchanged = if has_saved {
-        // A save resets the number of changes, so the commands decide.
+        // A save resets the number of changes, so the calls of write commands are compared instead.
         now.unsigned(CHANGES)? == 0
             && now.command_stats_at == Some(now.queried_at)
             && count_write_calls(before)? == count_write_calls(now)?
@@ -68,7 +70,7 @@ fn find_offsets_without_writes<'a>(
         before.unsigned(CHANGES)? == now.unsigned(CHANGES)?
     };
 
-    // A full sync advances the offset of a replica, and counts no change.
+    // Only primaries count, because a full sync advances the offset of a replica without raising its number of changes.
     let has_advanced =
         first.role == Role::Primary && first.replid == last.replid && first.offset < last.offset;
     (is_unchanged && has_advanced).then_some((&last.replid, first.offset?..=last.offset?))

@@ -1,5 +1,5 @@
-//! Follows up to which time the RDB file of a node, and the memory of a replica, have the writes of their shard. When a primary
-//! without an AOF has stopped, the steps compare these times.
+//! Tracks how recent two kinds of copies of a shard's data are: the RDB file of a node, and the memory of a replica. When a primary
+//! without an AOF has stopped, the steps of the finding compare these times.
 
 use std::time::Duration;
 
@@ -10,10 +10,10 @@ use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::time::MonotonicTime;
 
-/// Seconds by which the uptime of a server and the time of its start can differ. Both are whole seconds.
+/// Tolerance in seconds when the age of the last save is compared with the uptime. Servers report both in whole seconds.
 const ROUNDING: f64 = 2.0;
 
-/// The times of the copies of one node, as its last reply has shown them.
+/// How recent the RDB file and the replicated data of one node were at its last reply.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CopyTimes {
     /// The time up to which the node's RDB file has its keys. A server saves again when it is shut down, so the file of a stopped node can
@@ -53,7 +53,8 @@ impl CopyTimes {
 
         let offset = member.replication().and_then(|own| own.offset);
         let mut received_at = now.minus(Duration::from_secs(idle));
-        // A link that gets no packets is closed only after `repl-timeout`, and its time as down begins then.
+        // A replica reports its link as down only `repl-timeout` after the last packet, so `down_seconds` is too short. The earlier time
+        // is kept as long as the offset has not moved.
         if !link.up
             && offset == self.offset
             && let Some(earlier) = self.received_at

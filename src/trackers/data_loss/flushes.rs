@@ -1,9 +1,9 @@
 //! Detects FLUSHALL and FLUSHDB that removed keys. Each is an event, and `keys_flushed` reports those that emptied a primary.
 //!
-//! INFO commandstats counts the commands, but is not read in every poll. So the numbers of keys between two readings decide what a
-//! flush has removed: see `removed_keys`. A full sync empties a replica without a command. Replicas do count the flush of their primary,
-//! so they are followed only for the case that they are promoted. A flush that blocks a primary until it is replaced is undone, because
-//! the successor never receives it.
+//! INFO commandstats counts the flush commands, but is not read in every poll. So what a flush has removed is derived from the numbers of
+//! keys in the polls between two readings: see `removed_keys`. Only flushes of primaries are reported. Replicas are tracked in case they
+//! are promoted: they count the flushes of their primary, but a full sync empties them without a command. If a flush blocks a primary
+//! until a replica takes over, the flush is forgotten, because that replica never received it and still has the keys.
 
 mod aof;
 pub(super) mod facts;
@@ -58,7 +58,7 @@ impl Calls {
 /// What the polls have shown since INFO commandstats of a node was last read.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 struct FlushWindow {
-    /// The step from poll to poll that fits a flush best.
+    /// The interval between two polls in which a flush is most likely to have happened.
     removal: Option<Removal>,
     was_primary: bool,
     was_replica: bool,
@@ -66,16 +66,16 @@ struct FlushWindow {
     was_reset: bool,
 }
 
-/// One process of a node.
+/// The keys and the flush counters of one node since its last restart.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct NodeState {
     #[serde(rename = "run_id", default, with = "as_run_id")]
     process: Process,
     last: KeyspaceReading,
-    /// FLUSHALL and FLUSHDB, and when they were read.
+    /// The counters of FLUSHALL and of FLUSHDB at their last reading, and the time of that reading.
     calls: Option<([Calls; 2], MonotonicTime)>,
     window: FlushWindow,
-    /// The last reading that showed a new flush.
+    /// The time of the last reading of INFO commandstats that showed a new flush.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     flushed_at: Option<MonotonicTime>,
 }
@@ -96,7 +96,7 @@ impl FlushTracker {
         self.nodes.retain(|id, _| view.member(*id).is_some());
         self.aofs.retain(|id, _| view.member(*id).is_some());
         self.recent.retain(|flush| view.polled_at.seconds_since(flush.seen_at) < seconds);
-        // A node that is loading has only a part of its keys.
+        // A node that is loading is skipped, because it has only a part of its keys.
         for node in view.replying_nodes().filter(|node| !node.snapshot.is_loading()) {
             aof::update(&mut self.aofs, node, view.polled_at);
             self.update_node(view, node.member, node.snapshot);
@@ -145,7 +145,7 @@ impl FlushTracker {
         self.nodes.insert(member.id, state);
     }
 
-    /// Compares two readings of the counters of a node.
+    /// Compares two readings of a node's flush counters, and records a flush if one has removed keys in between.
     fn add_calls(
         &mut self,
         member: &Member,
@@ -171,7 +171,7 @@ impl FlushTracker {
             (0, 0) => return,
         };
 
-        // In a failover, the old and the new primary have both run the command.
+        // After a failover, the old and the new primary have both counted the same flush. It is recorded only once.
         let is_known = |flush: &Flush| {
             flush.shard == member.shard && flush.node != member.id && flush.emptied_at >= since
         };
@@ -208,7 +208,7 @@ impl FlushTracker {
     }
 }
 
-/// Whether the node that has replaced a flushed primary has the keys, and has run no flush since.
+/// Whether a failover has undone a flush: the new primary still has the keys, and has run no flush since.
 fn is_undone(flush: &Flush, nodes: &BTreeMap<NodeId, NodeState>, view: &ClusterView) -> bool {
     let Some(old) = view.member(flush.node) else { return false };
     let has_won =
@@ -230,7 +230,8 @@ impl NodeState {
         window.was_reset |= is_reset && self.process.has_run_id();
 
         window.removal = if now.has_left_shard(before) && view.coverage.unassigned.is_empty() {
-            // The keys of the node are now on other nodes. Scripts flush such a node before they remove it.
+            // A flush here is not a loss, because the node's keys are now on other nodes. Scripts flush such a node before they remove
+            // it.
             None
         } else {
             Some(Removal::new(before, &now).or_better(window.removal.take()))

@@ -1,8 +1,9 @@
-//! Finds the keys that a replica has kept in slots which its primary has lost. Before Redis 7.2, a primary deletes such keys
-//! without its replicas, so a replica can have the last copy. Reported by `orphaned_keys`.
+//! Finds keys that a replica still has in slots which its primary has lost. Before Redis 7.2, a primary deletes the keys of such slots
+//! and does not replicate the deletion, so a replica can have the last copy. Reported by `orphaned_keys`.
 //!
-//! A replica is counted only if it has more keys than its lag explains. Its keys count as served when the owners of the slots have
-//! as many, and have also run the `RESTORE` commands for them. The numbers alone prove nothing, because clients create other keys.
+//! The keys of a replica are counted by slot only if it has more keys than its primary, beyond what its lag explains. The kept keys count
+//! as *served* again when the new owners have as many keys in these slots, and have also run `RESTORE` commands. The numbers of keys
+//! alone prove nothing, because clients create other keys in the same slots.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -29,7 +30,7 @@ pub enum KeptKeys {
     Unserved { keys: u64, slots: SlotSet, keys_at_owners: u64, counted_at: MonotonicTime },
 }
 
-/// The last count of a node.
+/// The last key count of a node that may have kept keys, and what the owners of those slots have.
 #[derive(Clone, Debug)]
 struct Counted {
     /// The keys that the node has in the slots of other shards.
@@ -42,7 +43,7 @@ struct Counted {
     at_owners: BTreeMap<NodeId, (u64, MonotonicTime)>,
     /// The poll with the first count that found the keys.
     found_at: MonotonicTime,
-    /// The `RESTORE` calls of the owners in their first reading since `found_at`.
+    /// The owners' total calls of `RESTORE` at the first reading since `found_at`. A higher total later shows that keys were restored.
     earlier_restores: Option<u64>,
     is_served: bool,
 }
@@ -72,7 +73,8 @@ impl KeptKeyTracker {
             {
                 counted = Counted::new(view, member, count, orphaned, fewest).map(|new| new.follow(counted));
             }
-            // The keys of a primary are counted anyway.
+            // A primary is tracked here only while it has unserved keys from its time as a replica. The regular key count covers the
+            // rest.
             counted.take_if(|counted| member.is_primary() && (counted.keys == 0 || counted.is_served));
 
             let explained = counted.as_ref().map_or(0, |counted| counted.keys.max(counted.surplus));
@@ -105,7 +107,7 @@ impl Counted {
         let foreign = SlotSet::with_keys(&count.keys_by_slot).difference(&own_slots);
         let slots = foreign.intersection(&view.coverage.covered);
 
-        // A replica also has the orphaned keys of its primary.
+        // The orphaned keys of the primary are subtracted, because the replica has only replicated them.
         let shared = match orphaned.get(&primary.id) {
             Some(found) if primary.id != member.id => found.keys,
             _ => 0,
@@ -122,7 +124,8 @@ impl Counted {
         })
     }
 
-    /// Takes over from the count `before` what is known about the owners, unless the node has kept other slots or more keys since.
+    /// Merges this key count with the previous one, `before`. What is known about the owners is kept, unless the node now has keys in
+    /// other slots, or more keys.
     fn follow(self, before: Option<Self>) -> Self {
         match before {
             Some(before) if self.slots == before.slots && self.keys <= before.keys => {
@@ -132,7 +135,8 @@ impl Counted {
         }
     }
 
-    /// Adds what the owners of the slots report. Returns the keys unless they are served.
+    /// Compares the kept keys with those on the present owners of their slots. Returns `None` if the owners serve the keys again. Adds
+    /// the nodes that need a new key count to `to_count`.
     fn update(
         &mut self,
         view: &ClusterView,

@@ -14,7 +14,7 @@ const MIN_TIME_TO_LIVE: f64 = 600.0;
 /// The keys of a node, without those that it treats as a cache.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct KeyCounts {
-    /// Whether the node treats all keys as a cache.
+    /// Whether the node is used as a cache for all of its keys.
     pub(super) is_cache: bool,
     without_ttl: u64,
     /// For each database: number of keys with a time to live, and its average in seconds.
@@ -90,7 +90,7 @@ impl KeyCounts {
     }
 }
 
-/// The keys of a node that are no cache, and that do not expire soon.
+/// Counts the keys of a node whose loss would matter: they are not part of a cache, and do not expire soon.
 pub(super) fn count_lasting_keys(view: &ClusterView, snapshot: &NodeSnapshot) -> Option<LastingKeys> {
     Some(KeyCounts::from_snapshot(view, snapshot)?.remaining_after(0.0))
 }

@@ -1,12 +1,13 @@
 //! Follows which replicas have the last writes of a primary, also after the primary has stopped replying.
 //!
-//! A replica has them if it had a link at the last reply of the primary, has reached the offset of that reply, and has stayed
-//! connected to the cluster since. Writes after that reply are not seen. If the primary has stopped, they are those of the last moment,
-//! which every failover can lose. A silent primary may be cut off together with clients, and confirms their writes until
-//! `cluster-node-timeout` has passed. So its last writes are unknown, unless it took no writes.
+//! A replica has the last writes if it was connected at the primary's last reply, has reached the offset of that reply, and has stayed
+//! connected to the cluster since. The exporter cannot see writes after that reply. If the primary's process has stopped, these are only
+//! the writes of its last moment, which every failover can lose. But a silent primary may be cut off together with its clients, and then
+//! confirms their writes until `cluster-node-timeout` has passed. So its last writes are unknown, unless it was taking no writes.
 //!
-//! If the primary was cut off and refused writes at that reply, its successor need not have the pings and expiries after its last
-//! write. If it still accepted writes, missing pings show a broken link, behind which it may have taken more writes.
+//! If the primary was already cut off and refused writes at its last reply, its successor only needs the stream up to the last write of a
+//! client, without the later pings and expiries. If the primary still accepted writes, the successor needs the whole stream: missing
+//! pings show a broken link, and the primary may have accepted more writes after the link broke.
 
 use serde::{Deserialize, Serialize};
 
@@ -20,7 +21,7 @@ use rce_cluster::shard::{Presence, find_winner};
 /// A primary counts as taking writes for this many seconds after the last write that a poll has shown.
 const QUIET_SECONDS: f64 = 300.0;
 
-/// The last writes of a primary.
+/// How far a primary had written at its last reply, and which replicas may have received all of that.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct LastWrites {
     /// The offset that a replica must reach, with the time of the primary's last reply; `None` if the primary has never replied.
@@ -69,7 +70,7 @@ impl LastWrites {
         Some(Replicated::Unknown)
     }
 
-    /// Compares a reply with the previous one. `last_write` is the offset at which the writes of clients end.
+    /// Updates `written_at` and `is_quiet` from a new reply. `last_write` is the offset at which the last write of a client ends.
     fn follow_writes(&mut self, offset: u64, last_write: u64, now: MonotonicTime) {
         let Some((before, _)) = self.offset else { return };
         let has_written = offset < before || last_write > before;
@@ -79,7 +80,8 @@ impl LastWrites {
         self.is_quiet = self.written_at.is_none_or(|at| now.seconds_since(at) >= QUIET_SECONDS);
     }
 
-    /// Removes the replicas that turn out to lack writes. Once a replica is promoted, the other replicas copy that replica.
+    /// Removes the replicas that turn out to lack writes from `receivers`. Once a replica is promoted, only that one stays, because the
+    /// others replace their data with its data.
     fn follow_receivers(&mut self, view: &ClusterView) {
         let offset = self.offset.map_or(0, |(offset, _)| offset);
         let is_promoted = |id: &NodeId| view.member(*id).is_some_and(Member::owns_slots);
@@ -129,7 +131,8 @@ pub(crate) fn update_last_writes(
     }
 }
 
-/// Whether a silent node accepts no connection. A server that crashes still accepts them while it writes its report.
+/// Whether a silent node does not even accept connections, which points to the network. A crashing server does not count, because it
+/// still accepts connections while it writes its crash report.
 fn is_out_of_reach(node: &Member, view: &ClusterView) -> bool {
     view.find_presence(node) == Presence::Silent
         && node.error_cause().is_some_and(|cause| !cause.is_missing_reply())

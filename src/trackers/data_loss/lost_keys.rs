@@ -1,12 +1,13 @@
-//! Keys survive a change of their holder. After a restart, a promotion or a move of slots, [`is_loss`] compares the keys of
-//! the new holder with those of the old one. Reported by `data_lost`.
+//! Detects keys that were lost in a restart, a failover or a slot migration. The *holder* of a slot's keys is the server process that
+//! serves the slot. When the holder changes, [`is_loss`] compares the keys of the new holder with those of the old one. Reported by
+//! `data_lost`.
 //!
 //! After a restart or a promotion all keys of the two processes are compared, which INFO shows at once. Slots that go to
 //! another shard need counts by slot: see `moved_slots`.
 //!
-//! A process that keeps its slots loses keys only by commands, expiry and eviction, which are no loss. `key_counts` decides
-//! which keys count. Those that expired while their server was down do not.
-//! A new holder that has all writes of the old one has lost nothing either: see `continuity`.
+//! A process that keeps its slots loses keys only through commands, expiry and eviction, and none of these is a loss. `key_counts`
+//! decides which keys count; keys that expired while their server was down do not. Nothing is lost either if the new holder has all
+//! writes of the old one: see `continuity`.
 
 mod continuity;
 pub(super) mod facts;
@@ -35,10 +36,10 @@ use rce_cluster::shard::{count_keys_at_start, has_started_without_file, is_loss,
 /// written again, or the application lives without them.
 const MAX_LOSS_AGE: f64 = 86_400.0;
 
-/// Keys that had expired when a server last loaded a data set.
+/// The field of INFO with the number of keys that a server skipped at its last load, because they had expired.
 const EXPIRED_AT_LOAD: &str = "rdb_last_load_keys_expired";
 
-/// What is lost if the new holder of some slots has no keys.
+/// The keys that a new holder is expected to have after a restart or a failover. They become a loss if most of them are missing.
 struct PossibleLoss {
     keys: LastingKeys,
     held_until: Option<MonotonicTime>,
@@ -46,7 +47,7 @@ struct PossibleLoss {
 }
 
 impl PossibleLoss {
-    /// Confirms the loss if the new holder accounts for only `keys` keys. Returns `None` if these are enough.
+    /// Returns the loss if the new holder, which accounts for `keys` keys, lacks most of the expected keys.
     fn confirm(&self, keys: u64, seen_at: MonotonicTime) -> Option<DataLoss> {
         is_loss(self.keys.all, keys).then(|| DataLoss {
             keys_before: self.keys.all,
@@ -66,7 +67,7 @@ struct SlotOwner {
     keys: KeyCounts,
     replied_at: MonotonicTime,
     loss: Option<DataLoss>,
-    /// All keys of its shard that the owner has.
+    /// The number of the owner's keys, including those of a cache and those that expire soon. Keys from another shard are left out.
     total: u64,
     /// The keys that the owner has got with other slots since the loss, less those that it has given away. They do not count as
     /// restored.
@@ -80,7 +81,7 @@ struct SlotOwner {
     keys_elsewhere: Option<u64>,
 }
 
-/// What held the keys of an owner's slots at the last reply.
+/// The server process that had the keys of an owner's slots at the last reply.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum Holder {
@@ -153,7 +154,7 @@ impl DataLossTracker {
             self.owners.remove(&member.id);
         }
 
-        // A restarted old primary claims its slots for a moment, until its peers tell it about the new one.
+        // Only voting primaries count, because a restarted old primary claims its former slots until it learns of the failover.
         if member.slots.is_empty() || !view.is_voting_primary(member.id) {
             return;
         }
@@ -176,7 +177,8 @@ impl DataLossTracker {
             }),
         };
 
-        // Keys that the node has loaded, or had as a replica, are not lost: clients have deleted them since.
+        // If the node has loaded more keys at its start than it has now, or had more as a replica, the higher number counts. The
+        // difference is not a loss, because clients have deleted those keys since.
         let before = before.filter(|before| before.count_loaded_keys() == snapshot.count_loaded_keys());
         let mut held = total;
         let mut as_replica = 0;
@@ -196,9 +198,9 @@ impl DataLossTracker {
         });
 
         let moved_in = if open_loss.is_some() { moved_in } else { 0 };
-        // The earlier loss stays, unless its keys may be a cache and those of the new loss are certainly none.
+        // If there are two losses, the earlier one is reported, unless its keys may be a cache and those of the new loss cannot be.
         let mut loss = [open_loss, new_loss].into_iter().flatten().min_by_key(|loss| loss.may_be_cache);
-        // A node that has filled up since has turned out to be a cache.
+        // A loss of keys that may be a cache is dropped once the node has turned out to be a cache, for example by filling up.
         loss.take_if(|loss| loss.may_be_cache && keys.is_cache);
 
         let owner = SlotOwner {
@@ -217,8 +219,8 @@ impl DataLossTracker {
     }
 }
 
-/// Counts the expired keys of a restarted server. They have expired before it loaded an RDB file, or since it loaded an AOF. The average
-/// time to live does not show them if short and long lives are mixed.
+/// Counts the keys that a restarted server lacks only because they have expired, either before it loaded an RDB file or since it loaded
+/// an AOF. They need their own count, because the average time to live hides short-lived keys among long-lived ones.
 fn count_expired(
     member: &Member,
     snapshot: &NodeSnapshot,
@@ -235,12 +237,13 @@ fn count_expired(
     let has_keys = member.count_shard_keys().is_some_and(|keys| keys > 0);
     let assumed = if has_keys && count_keys_at_start(member) != Some(0) { with_ttl } else { None };
     let at_load = snapshot.unsigned(EXPIRED_AT_LOAD).or(assumed).unwrap_or(0);
-    // If more keys have expired than had a time to live before the restart, the surplus were new keys.
+    // The count is limited to the keys that had a time to live before the restart. Any further expired keys were written after it.
     let since = snapshot.unsigned("expired_keys").unwrap_or(0).min(with_ttl.unwrap_or(u64::MAX));
     at_load.saturating_add(since)
 }
 
-/// Whether slots move to or from a node that had these slots in the last poll. Its number of keys then changes with them.
+/// Whether a node takes part in a resharding: its slots differ from `slots_before`, or it has an open migration. A change in its number
+/// of keys may then come from the moved slots.
 fn is_resharded(member: &Member, slots_before: &SlotSet) -> bool {
     member.slots != *slots_before || member.cluster_nodes().is_some_and(|reply| !reply.open_slots.is_empty())
 }
@@ -251,14 +254,14 @@ fn subtract(now: u64, before: u64) -> i64 {
 }
 
 impl SlotOwner {
-    /// The keys that have come with slots since the loss, if the owner has `total` keys now.
+    /// Returns the new value of `moved_in`, for an owner that has `total` keys now.
     fn count_moved_in(&self, member: &Member, total: u64) -> i64 {
         let moved = if is_resharded(member, &self.slots) { subtract(total, self.total) } else { 0 };
         self.moved_in.saturating_add(moved)
     }
 
-    /// Finds what is lost if the process that owns the slots now has no keys. Returns `None` if the process has not changed, if it
-    /// has all writes of the previous one, or if an unknown number of keys has moved out.
+    /// Returns the keys that the owner should have if it was restarted or promoted since the last reply. Returns `None` if it is still
+    /// the same process, if it has all writes of the previous process, or if an unknown number of keys has moved to other shards.
     fn possible_loss(
         &self,
         view: &ClusterView,
@@ -284,8 +287,9 @@ impl SlotOwner {
         Some(PossibleLoss { keys, held_until: Some(self.replied_at), cause })
     }
 
-    /// Counts the keys that may have left with slots since the last reply. One slot can have all keys of its owner, so the result is what
-    /// the other owners have gained in that time. Returns `None` if their keys are not known, or if more than half of the slots have left.
+    /// Estimates how many keys have moved to other shards with their slots since the last reply. The number of slots does not show that,
+    /// because one slot can have all keys of a node. So the result is the number of keys that the other owners have gained. Returns
+    /// `None` if their keys are not known, or if more than half of the slots have left.
     fn count_moved_out(&self, member: &Member, keys_elsewhere: Option<u64>) -> Option<u64> {
         let released = self.slots.difference(&member.slots);
         if released.is_empty() {
@@ -337,7 +341,7 @@ fn count_keys(member: &Member) -> Option<u64> {
     if member.is_loading() { None } else { member.keys() }
 }
 
-/// The history of a node that now has `keys` keys.
+/// Returns the key history of a node after a reply that shows `keys` keys.
 fn update_history(last: Option<&KeyHistory>, keys: u64, at: MonotonicTime) -> KeyHistory {
     let loss = last.and_then(|last| match last.loss {
         // Keys that are deleted over several polls are one loss.

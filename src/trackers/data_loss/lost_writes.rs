@@ -1,11 +1,12 @@
 //! Finds the writes that a primary has accepted, and that it deletes when it becomes the replica of a node without them. Reported
 //! by `data_lost`.
 //!
-//! The proof needs no clock. The new primary reports up to which offset it has the history of the old one. The old one was seen at
-//! that offset or beyond it, and has run write commands of clients afterwards. The offsets alone prove nothing, because pings and
-//! expiries advance them, too. The writes of the last moment before a failover lie between two readings, so they prove no loss.
+//! The proof uses replication offsets and needs no clock. The new primary reports the offset up to which it shares the history of the old
+//! one. Writes are lost if the old primary was seen at or beyond that offset, and ran write commands of clients afterwards. The offsets
+//! alone prove nothing, because pings and expiries advance them, too. Writes of the last moment before a failover are not reported,
+//! because no reading shows on which side of that offset they were.
 //!
-//! Nothing is reported for a cache, or for the writes after which somebody has saved the keys of the old primary with `DUMP` or
+//! Nothing is reported for a cache. Nor are writes reported if somebody has saved the old primary's keys after them, with `DUMP` or
 //! `BGSAVE`.
 
 use serde::{Deserialize, Serialize};
@@ -19,13 +20,14 @@ use rce_cluster::model::node_snapshot::{NodeSnapshot, Replication};
 use rce_cluster::model::time::MonotonicTime;
 use rce_cluster::shard::{Histories, is_cache};
 
-/// Number of marks (see `Mark`) that are kept. Older marks lie further apart, which only lowers the proven number of writes.
+/// The most readings of a primary's offset and write calls (see `Mark`) that are kept. Old marks are thinned out, which can only lower
+/// the reported number of lost writes.
 const MAX_MARKS: usize = 24;
 
 /// The commands with which a person saves the keys of a node.
 const SAVING_COMMANDS: [&str; 2] = ["dump", "bgsave"];
 
-/// Writes that are gone.
+/// Writes that a primary had accepted, and then lost in a sync from another node or in a restart from an older RDB file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LostWrites {
     /// The primary that the node has copied, or the node itself if it has restarted from an older snapshot.
@@ -40,7 +42,7 @@ pub struct LostWrites {
     pub until: MonotonicTime,
     /// The first poll that showed the loss.
     pub seen_at: MonotonicTime,
-    /// Whether the node was allowed to evict the keys, although it did not need to.
+    /// Whether the keys may be a cache: the node's `maxmemory-policy` allows it to evict them, although it did not need to.
     #[serde(default)]
     pub may_be_cache: bool,
     /// Whether no poll is known before the first lost write. `after` is then only the first poll that showed the node as a primary.
@@ -62,8 +64,8 @@ struct Mark {
     calls: Calls,
 }
 
-/// The latest poll of a primary whose offset a replica has reached. State files have it in place of all marks, so that the start of a
-/// loss is known after a restart of the exporter.
+/// The latest poll of a primary whose offset a replica has reached. The state file stores this one mark and none of the others, so that a
+/// restarted exporter can still report when a loss began.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct ReplicatedMark {
     replid: String,
@@ -71,7 +73,7 @@ pub(crate) struct ReplicatedMark {
     at: MonotonicTime,
 }
 
-/// The writes of a node in its last time as a primary.
+/// The offsets and write calls of a node during its most recent period as a primary.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct WriteHistory {
     replid: String,
@@ -97,7 +99,8 @@ impl WriteHistory {
     ) -> Option<LostWrites> {
         let (snapshot, own) = member.snapshot_with_info().zip(member.replication())?;
         if own.role == Role::Primary {
-            // A replaced primary that was restarted is a primary for a moment, and serves nobody.
+            // A replaced primary that restarts is a primary for a moment, with a new replication id, and serves nobody. Such a reply is
+            // skipped, so that it does not erase the recorded history.
             if own.replid == self.replid || member.cluster_info().is_some_and(|info| info.state_ok) {
                 self.follow_primary(snapshot, own, view.polled_at);
                 self.follow_replicas(view, member, replicated);
@@ -175,7 +178,7 @@ impl WriteHistory {
         }
     }
 
-    /// Adds the calls since the previous reading. Returns whether this poll has read them.
+    /// Adds the write and save commands since the previous reading to `calls`. Returns whether this poll has read INFO commandstats.
     fn count_calls(&mut self, snapshot: &NodeSnapshot) -> bool {
         if snapshot.command_stats_at != Some(snapshot.queried_at) {
             return false;
@@ -192,7 +195,8 @@ impl WriteHistory {
 
         let new = match step {
             Some((span, (before, earlier_changes))) => {
-                // A write command need not change a key: a consumer may wait for an empty queue.
+                // Write commands count only if a key has changed. For example, `BLPOP` on an empty queue is a write command and changes
+                // nothing.
                 let is_unchanged = changes.is_some() && changes == earlier_changes;
                 let writes = if is_unchanged { 0 } else { span.count(now.writes, before.writes) };
                 Calls { writes, saves: span.count(now.saves, before.saves) }
@@ -218,7 +222,8 @@ impl WriteHistory {
         let has_saved = before.offset >= shared && before.calls.saves != first.calls.saves;
         let kept = if has_saved { first.offset } else { shared };
 
-        // The first mark can be the first poll of this exporter, long after the histories have parted.
+        // The loss began after the mark before `first`. If there is no such mark, the exporter may have started long after the two
+        // histories diverged, so the mark from the state file is used.
         let after = if index > 0 || first.offset == shared {
             Some(before.at)
         } else {
@@ -239,7 +244,7 @@ impl WriteHistory {
         (loss.commands > 0 && loss.bytes > 0).then_some(loss)
     }
 
-    /// Where the history of the new primary leaves this one; `None` if its replication ids do not show that.
+    /// Finds the last offset that this node's history shares with that of the new primary; `None` if the replication ids do not show it.
     fn find_last_shared_offset(&self, new: Histories<'_>) -> Option<u64> {
         new.find_end(&self.replid).or_else(|| {
             let (parent, end) = self.parent.as_ref()?;

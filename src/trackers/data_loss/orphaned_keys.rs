@@ -44,7 +44,8 @@ pub(crate) fn update_orphaned_keys(
     holders.filter_map(|node| find_copied_primary(view, node)).map(|primary| primary.id).collect()
 }
 
-/// Removes and returns the orphaned keys that were counted on a node which follows this primary now.
+/// Removes and returns the entry of a former primary that had orphaned keys and is now a replica of `primary`. After a failover, the new
+/// primary continues that entry.
 fn take_count_of_former_primary(
     orphans: &mut BTreeMap<NodeId, OrphanedKeys>,
     view: &ClusterView,
@@ -55,13 +56,13 @@ fn take_count_of_former_primary(
     orphans.remove(&former.id)
 }
 
-/// The primary whose writes a node receives.
+/// Returns the primary of a replica, if the replica currently receives its writes.
 fn find_copied_primary<'a>(view: &'a ClusterView, node: &Member) -> Option<&'a Member> {
     view.primary_of(node).filter(|primary| primary.is_followed_by(node))
 }
 
-/// Number of keys (DBSIZE) less those in slots that the node owns or imports. `None` if the node got or lost slots since
-/// the count: their keys would be in only one of the two numbers.
+/// Counts the orphaned keys of a node: DBSIZE minus the keys in the `slots` that it owns or imports. Returns `None` if the node has got
+/// or lost slots since the count, because the keys of those slots would be in only one of the two numbers.
 fn count_orphaned_keys(count: &KeyCount, slots: &SlotSet) -> Option<u64> {
     if count.slots != *slots && count.slots != SlotSet::all() {
         return None;

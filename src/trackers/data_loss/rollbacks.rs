@@ -1,8 +1,9 @@
 //! Finds the writes that a primary loses when it restarts from an older RDB file and keeps its slots. Reported by `data_lost`.
 //!
-//! From Redis 7.0 on, a restarted primary reports the offset of its file as the end of its former history. A lower offset than that
-//! of its last reply proves nothing yet, because pings and expiries advance the offset, too. Clients must also have changed keys
-//! after the file was made. An AOF has no offset, and neither has the file of a primary that never had a replica.
+//! From Redis 7.0 on, a restarted primary reports the offset of its RDB file as the end of its former replication history. If that offset
+//! is lower than the one in its last reply, that alone proves no loss, because pings and expiries advance the offset, too. Clients must
+//! also have changed keys after the file was saved. No rollback can be found with an AOF, or for a primary that never had a replica,
+//! because those files have no offset.
 //!
 //! Nothing is reported for a cache, or while another node shows that it still has the writes.
 
@@ -21,14 +22,14 @@ use rce_cluster::shard::{
     Histories, MIN_LOST_KEYS, count_keys_at_start, find_winner, is_cache, is_loss, is_most_lost,
 };
 
-/// The highest offset that a server reports for its former history if it has loaded none.
+/// A server that has loaded no replication history from its file reports at most this offset as the end of its former history.
 const NO_HISTORY: u64 = 1;
 
-/// Follows one node while it is a primary.
+/// Watches one primary for a restart from an RDB file that lacks its latest writes.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct RollbackTracker {
     saves: Option<Box<SaveHistory>>,
-    /// A rollback that a failover can still undo.
+    /// A rollback that is not reported yet, because a replica that has the writes may still be promoted.
     pending: Option<Box<Rollback>>,
 }
 
@@ -39,7 +40,7 @@ struct Rollback {
     offset: u64,
 }
 
-/// One reply of a primary.
+/// The offset, the save counters and the keys of a primary in one reply.
 #[derive(Clone, Copy, Debug)]
 struct SaveReading {
     at: MonotonicTime,
@@ -64,16 +65,17 @@ struct SaveHistory {
     last_idle: Option<SaveReading>,
     /// The last reply without a running save before the latest save began.
     before_save: Option<SaveReading>,
-    /// When the last save before the first reply of the process began.
+    /// When the last save began that had finished before the exporter first saw this process.
     first_save_at: MonotonicTime,
-    /// The highest offset after which a client was seen to write.
+    /// The offset at the start of the latest poll interval in which a client changed keys.
     written_after: Option<u64>,
-    /// The changes that the process has counted as a replica. A full sync can have put these changes into its file.
+    /// The changes that the process may have counted as a replica, before its promotion. They do not count as unsaved, because a full
+    /// sync may have put them into its RDB file.
     inherited_changes: u64,
 }
 
 impl RollbackTracker {
-    /// Adds a poll, and returns a loss in the poll that proves it. `writes` must not have that poll yet.
+    /// Adds a poll, and returns a loss in the poll that proves it. Call this before the same poll is added to `writes`.
     pub(crate) fn update(
         &mut self,
         view: &ClusterView,
@@ -174,7 +176,7 @@ impl SaveHistory {
         self.last = now;
     }
 
-    /// Compares the old process with the first reply of the new one.
+    /// Compares the last reply before a restart with the first reply after it. Returns a rollback if the loaded RDB file lacks writes.
     fn find_rollback(
         &self,
         restarted: &Member,
@@ -182,7 +184,7 @@ impl SaveHistory {
         writes: &WriteHistory,
     ) -> Option<Rollback> {
         let own = restarted.replication()?;
-        // Offsets go on from one history to the next, so the file can be from an earlier one.
+        // The offset of the file is compared even if its replication id differs, because offsets continue when the id changes.
         let loaded = Histories::from_replication(own).find_end(&own.replid2)?;
         if own.replid2 != self.replid && loaded <= NO_HISTORY {
             return None;
@@ -196,7 +198,7 @@ impl SaveHistory {
         let may_be_cache =
             self.last.are_few(lasting.protected) || snapshot.eviction() == Some(Eviction::AllKeys);
 
-        // The loss of most keys is a finding of its own, which ends when they are restored.
+        // If most keys are gone, `lost_keys` reports that instead, and its finding ends when the keys are restored.
         let keys = count_keys_at_start(restarted).unwrap_or(0).max(now.keys);
         if is_loss(if may_be_cache { lasting.all } else { lasting.protected }, keys) {
             return None;

@@ -31,7 +31,7 @@ struct Requests {
     polls: Vec<(MonotonicTime, u32)>,
 }
 
-/// The requests that the owners of slots have received.
+/// Tracks the requests for a handover that each primary has received while it kept its role and its epoch.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct FailedHandoverTracker {
     requests: BTreeMap<NodeId, Requests>,

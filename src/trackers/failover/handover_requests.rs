@@ -1,8 +1,8 @@
 //! Keeps the requests for a handover that the nodes have received, whatever came of them. Reported by `slots_interrupted` if they
 //! are repeated.
 //!
-//! The roles cannot count handovers, because a handover and a handover back between two polls leave them as they were.
-//! But `CLUSTER FAILOVER FORCE` and `TAKEOVER` send no request, so each change of the roles without a failure counts as one.
+//! Requests are counted instead of changes of the roles, because a handover and a handover back between two polls leave the roles as they
+//! were. `CLUSTER FAILOVER FORCE` and `TAKEOVER` send no request, so a change of the roles without a failure also counts as one.
 
 use std::sync::Arc;
 
@@ -19,10 +19,10 @@ use rce_cluster::model::time::MonotonicTime;
 /// How long a request is kept, in seconds.
 const MAX_AGE: f64 = 3600.0;
 
-/// Most entries that are kept.
+/// The most `HandoverRequests` that are kept for the whole cluster. The oldest are dropped first.
 const MAX_ENTRIES: usize = 1000;
 
-/// Longest time between two replies, in seconds, after which the requests between them still count as new.
+/// Requests between two replies are ignored if the replies are more than this many seconds apart, because the requests may be old.
 const MAX_UNOBSERVED: f64 = 300.0;
 
 /// The requests for a handover that one node has received between two of its replies.
@@ -92,7 +92,7 @@ impl HandoverRequestTracker {
             return false;
         }
 
-        // The roles can change one poll after their request.
+        // The roles can change one poll after their request was counted. That change is not a forced one.
         let mut latest = self.requests.iter().rev().take_while(|requests| requests.seen_at >= last.polled_at);
         if latest.any(|requests| requests.node == member.id && !requests.has_changed_roles) {
             return false;

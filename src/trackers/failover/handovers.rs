@@ -27,7 +27,7 @@ const MAX_WAIT: f64 = 2.5;
 pub(super) const FAIL_MESSAGES: [&str; 2] =
     ["cluster_stats_messages_fail_sent", "cluster_stats_messages_fail_received"];
 
-/// The counters of a node at one reply.
+/// The counters of one node that show handovers and failures, as one reply reported them.
 #[derive(Clone, Copy, Debug)]
 struct HandoverReading {
     at: MonotonicTime,
@@ -39,7 +39,7 @@ struct HandoverReading {
 }
 
 impl HandoverReading {
-    /// The counters of a process when it started; `None` if it does not report its uptime.
+    /// Returns a reading with all counters at 0, dated at the start of the process; `None` if the server does not report its uptime.
     fn from_start(snapshot: &NodeSnapshot, now: MonotonicTime) -> Option<Self> {
         let at = now.minus(Duration::from_secs(snapshot.uptime_seconds()?));
         Some(Self { at, requests: 0, fail_messages: 0, calls: Some(0) })
@@ -67,7 +67,7 @@ impl NodeCounters {
         let continuity = self.readings.follow(snapshot);
         let before = match continuity {
             Continuity::Continued => self.readings.last().copied(),
-            // A replica may take over before the first poll after its restart.
+            // After a restart the counters are compared with 0, because a replica may take over before its first poll.
             Continuity::Restarted => HandoverReading::from_start(snapshot, at),
             Continuity::Reset => None,
         };
@@ -121,7 +121,8 @@ impl HandoverTracker {
         }
     }
 
-    /// Adds the request that Valkey sends through replication when it is shut down, if the old primary has just ended with that setting.
+    /// Records a request for a handover on the `new` primary if the `old` one has just shut down with `shutdown-on-sigterm failover`.
+    /// Valkey sends that request through replication, so the `mfstart` counter does not show it.
     pub(super) fn add_shutdown(&mut self, view: &ClusterView, last: &ClusterView, old: NodeId, new: NodeId) {
         let setting = last.member(old).and_then(|old| old.setting("shutdown-on-sigterm"));
         let uptime =
@@ -150,7 +151,7 @@ impl HandoverTracker {
     ) -> bool {
         let Some((before, now)) = last.member(old).zip(view.member(old)) else { return false };
 
-        // An old primary that has failed since the last poll does not know of its new role.
+        // After a handover, the old primary is listed as a replica of the new one. If it has failed and is not, it failed as a primary.
         let has_failed_as_primary = now.is_failed && now.primary != Some(new);
         // Between slow polls, a primary can fail, be replaced and return.
         let may_have_returned = now.is_up()

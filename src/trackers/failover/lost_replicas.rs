@@ -11,7 +11,7 @@ use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::event_log::{NodeChange, TopologyChange};
 
-/// The primaries that were seen with another node in their shard.
+/// Remembers for each primary that has had a replica whether its replicas have failed.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct LostReplicaTracker {
     /// For each primary, whether all other nodes of its shard had failed when they were last listed.
@@ -25,7 +25,8 @@ impl LostReplicaTracker {
             self.have_failed.retain(|id, _| view.member(*id).is_some_and(Member::owns_slots));
         }
 
-        // A replaced primary follows nobody until it returns.
+        // After a failover, the old primary counts as a failed replica while it is down. No node table lists it as a replica until it
+        // returns.
         for event in changes {
             if let TopologyChange::Failover { before_id, .. } = &event.change {
                 self.have_failed.insert(event.id, view.member(*before_id).is_none_or(|old| !old.is_up()));
@@ -46,7 +47,8 @@ impl LostReplicaTracker {
             return;
         }
 
-        // An entry without an address can be years old. It counts only if the primary was seen with a replica.
+        // A replica without an address (`noaddr`) can be a leftover from years ago. So it counts as failed only if the exporter has seen
+        // this primary with a replica before.
         if replicas().next().is_some()
             && let Some(have_failed) = self.have_failed.get_mut(&owner.id)
         {

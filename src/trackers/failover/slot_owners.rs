@@ -1,6 +1,6 @@
-//! Keeps the last known owner of every slot, and when it last served clients. A failover shows as slots that now belong to a
-//! replica of that owner, however many polls lie in between, and whatever the node tables contained meanwhile. Used for
-//! `failover_happened`.
+//! Keeps the last known owner of every slot, and when that owner last served clients. A failover is detected when slots belong to a
+//! former replica of their last known owner. That works however many polls lie in between, and whatever the node tables showed meanwhile.
+//! Used for `failover_happened`.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,11 +18,11 @@ use rce_cluster::model::time::MonotonicTime;
 /// the reply for all of it. With a node timeout of 15 s, that is 22.5 s.
 const MAX_UNFLAGGED_SILENCE: f64 = 1.5;
 
-/// Longest time between two polls, in seconds, that counts as a gap if the owner served clients in the first one. After a
-/// longer pause of the exporter, it is not known what happened meanwhile.
+/// If the owner served clients in one poll and was replaced by the next, the time between the two counts as a gap in service, up to this
+/// many seconds. After a longer pause of the exporter no gap is reported, because nothing is known about that time.
 const MAX_UNOBSERVED_GAP: f64 = 60.0;
 
-/// An owner of slots.
+/// The last known owner of some slots, and when it last served clients.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct Owner {
     label: Arc<str>,
@@ -125,7 +125,7 @@ impl SlotOwnerTracker {
 }
 
 impl Owner {
-    /// Seconds without an owner that serves clients, if the slots have a new one in this view.
+    /// Returns for how many seconds nobody served this owner's slots, given that another node has taken them over in this view.
     fn gap_seconds(&self, view: &ClusterView, member: Option<&Member>) -> f64 {
         let snapshot = member.and_then(Member::snapshot_with_info);
         let is_same_process = snapshot.is_some_and(|snapshot| self.process.has_sent(snapshot));
@@ -146,7 +146,7 @@ impl Owner {
             self.shard = member.shard.clone();
         }
 
-        // The time in which the exporter sees nothing is no gap.
+        // A poll in which no node replies does not count as a gap in service, because only the exporter may be cut off.
         if view.is_blind() && !self.is_silent {
             self.served_at = view.polled_at;
             self.has_missed_poll = true;
@@ -170,8 +170,8 @@ impl Owner {
             return;
         }
 
-        // The poll in `served_at` has not seen the owner serve clients if it was the first poll with this owner, or if it got no
-        // reply.
+        // The exporter has not seen the outage begin if `served_at` is only assumed: it is the first poll with this owner, or a poll
+        // without any reply. The time since the peers last heard from the owner then dates the outage.
         let is_start_unseen = !self.is_silent && (self.has_missed_poll || self.served_at == view.polled_at);
         self.is_silent = true;
         self.has_missed_poll |= member.and_then(Member::info).is_none();

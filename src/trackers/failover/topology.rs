@@ -47,7 +47,8 @@ pub(crate) struct TopologyTracker {
     slot_owners: SlotOwnerTracker,
     #[serde(skip)]
     handovers: HandoverTracker,
-    /// Whether the known topology is so old that a failover since then need not be recent.
+    /// Whether the stored topology is too old to date a failover. Failovers that the next poll finds then create events, but are not kept
+    /// as recent failovers.
     #[serde(skip)]
     pub(crate) is_outdated: bool,
 }
@@ -58,10 +59,11 @@ pub(crate) const MAX_FAILOVERS: usize = 64;
 /// How long a failover is kept, in seconds.
 const MAX_FAILOVER_AGE: f64 = 86_400.0;
 
-/// How long a change that causes redirects is kept, in seconds.
+/// For how many seconds the time of a topology change is kept if that change causes redirects.
 const MAX_CHANGE_AGE: f64 = 3600.0;
 
-/// The most failovers of one shard between two polls through which a new owner is traced back to the last known owner.
+/// To recognise several failovers of one shard between two polls, the chain from the new owner to its former primary, and on to that
+/// node's primary, is followed for at most this many steps.
 const MAX_UNSEEN_FAILOVERS: usize = 8;
 
 /// What is known about the topology after a poll.
@@ -70,14 +72,14 @@ pub(crate) struct Topology {
     pub(crate) changes: Vec<NodeChange>,
     pub(crate) totals: ChangeTotals,
     pub(crate) changed_at: Option<MonotonicTime>,
-    /// The last change of each node after which its shard redirects clients with an older slot map.
+    /// For each node, the time of its last change that makes its shard redirect clients with an outdated slot map.
     pub(crate) redirecting_changes: BTreeMap<NodeId, MonotonicTime>,
     pub(crate) failovers: Vec<Failover>,
     pub(crate) failed_since: BTreeMap<NodeId, MonotonicTime>,
     pub(crate) removed: BTreeSet<NodeId>,
     /// The last poll in which a node served slots.
     pub(crate) slots_served_at: Option<MonotonicTime>,
-    /// The last known owners, while some slots are unassigned.
+    /// The slots of each last known owner, and when it last served them. Empty unless some slots are unassigned.
     pub(crate) owned_slots: BTreeMap<NodeId, (SlotSet, MonotonicTime)>,
 }
 
@@ -117,13 +119,14 @@ impl TopologyTracker {
             failover.is_handover = is_handover;
             failover.awaited_node = None;
             if is_handover {
-                // The old primary may have stopped since, but not while it owned the slots.
+                // A handover leaves no gap in service. If the old primary has stopped, it did so after it had handed over its slots.
                 failover.uncovered_seconds = 0.0;
             }
         }
     }
 
-    /// Returns what has changed. The first view with nodes is the baseline: it has no changes.
+    /// Adds a view, and returns the topology changes since the previous one. The first view with nodes is the baseline, and has no
+    /// changes.
     fn add_view(&mut self, view: &ClusterView, last: Option<&ClusterView>) -> Vec<NodeChange> {
         if view.node_tables.is_empty() {
             return Vec::new();

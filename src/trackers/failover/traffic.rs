@@ -1,7 +1,7 @@
 //! Compares the successful requests of a shard after a failover with those before. Reported by `failover_traffic_missing`.
 //!
-//! All rates cover a window of `failover_traffic_seconds`. Those of the last minute would not do: until its promotion, a replica
-//! counts the writes of its primary as commands.
+//! All rates cover a window of `failover_traffic_seconds`. A node's rates of the last minute cannot be used, because until its promotion
+//! a replica counts the writes of its primary as commands.
 
 pub(super) mod facts;
 mod reading;
@@ -26,16 +26,16 @@ use reading::{Rates, TrafficReading};
 /// checks and monitors.
 const MIN_COMMANDS: f64 = 20.0;
 
-/// The fewest windows that show the usual rate.
+/// The usual rate of a shard is known only after this many windows.
 const MIN_WINDOWS: usize = 4;
-/// The most windows that are kept for the usual rate.
+/// The usual rate of a shard is the median of at most this many recent windows.
 const MAX_WINDOWS: usize = 30;
 
-/// Number of windows for which the traffic must be back. A single burst, such as the key count of a second exporter, can fill one
-/// window.
+/// The traffic counts as back only after this many windows with enough commands. One window is too few, because a single burst can fill
+/// it, such as the key count of a second exporter.
 const CONFIRMING_WINDOWS: f64 = 2.0;
 
-/// Number of windows after a failover that must pass before the other shards are taken to show how much load there is.
+/// The traffic of the shard is compared with that of the other shards only after this many windows since the failover.
 const COMPARED_WINDOWS: f64 = 3.0;
 
 /// Seconds after which the rate before a failover is outdated, unless the previous primary still redirects clients.
@@ -69,7 +69,7 @@ impl NodeTraffic {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct WatchedFailover {
     traffic: FailoverTraffic,
-    /// The first poll since which there have been enough commands.
+    /// Since when the new primary has had at least `failover_traffic_ratio` of the earlier commands without a break.
     enough_since: Option<MonotonicTime>,
     has_returned: bool,
     /// Whether the previous primary has handed over, or has served its clients until the failover.
@@ -163,7 +163,7 @@ impl TrafficTracker {
         self.failovers.values().any(|failover| failover.is_returning)
     }
 
-    /// The new primaries that lack the commands of clients which have not found them yet.
+    /// Lists the new primaries whose traffic is missing because clients have not found them yet.
     pub(crate) fn list_unfound_primaries(&self) -> Vec<NodeId> {
         self.failovers.iter().filter(|(_, it)| it.awaits_clients()).map(|(id, _)| *id).collect()
     }
@@ -278,7 +278,8 @@ fn nodes_of_shard<'a>(
 }
 
 impl WatchedFailover {
-    /// Whether the commands that the new primary lacks are those of clients that have not found it yet.
+    /// Whether clients are assumed not to have found the new primary yet. That is so if its traffic is missing. Before the first window
+    /// is measured, it is also so after an outage, or while the previous primary redirects clients.
     fn awaits_clients(&self) -> bool {
         let traffic = &self.traffic;
         traffic.is_missing || (traffic.now.is_none() && (!self.is_without_outage || traffic.is_redirected()))
@@ -322,10 +323,11 @@ impl WatchedFailover {
             commands = commands.zip(self.median_commands()).map(|(mean, median)| f64::min(mean, median));
         }
 
-        // Clients with READONLY may go on reading from the previous primary, and commands without keys work there, too.
+        // Extra reads on replicas and PUBLISH on the previous primary count as served traffic. Clients with READONLY may go on reading
+        // from the previous primary, and commands without keys work there, too.
         let reads = (replica_lookups - self.replica_lookups).max(0.0);
-        // The previous primary also counts the writes that it replicates. Clients that it redirects may send it any command while
-        // they try again, so its commands do not count then.
+        // The commands of the previous primary include the writes that it replicates, so only those beyond the new primary's commands
+        // count. None count while it redirects clients, because they may send it any command while they retry.
         let beyond_writes = match commands {
             Some(new) if !self.traffic.is_redirected() => old.commands - new,
             _ => 0.0,

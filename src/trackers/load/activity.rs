@@ -1,11 +1,12 @@
-//! Whether the counters of a server show that it was blocked. The counters decide about the long waits whose cause further PINGs have not
-//! shown.
+//! Decides from the counters of a server whether it was blocked while the exporter waited for it. This is needed for long waits in which
+//! PINGs on other connections did not show whether the server or the network was the cause.
 //!
-//! A blocked server either works for longer than usual, or wakes up for its clients less often than usual: when it sleeps, waits
-//! for a disk or is stopped. A server whose clients are cut off also wakes up less often, but its timer and its cluster bus go on.
+//! A *wake-up* is one cycle of the server's event loop. A server that is blocked by work has more busy time than usual. A server that
+//! sleeps, waits for a disk or is suspended has fewer wake-ups than usual. A server whose clients are cut off also has fewer wake-ups,
+//! but its timer and its cluster bus keep running.
 //!
-//! The counters are those of the moment in which the server ran INFO. If they were dated by the arrival of the reply, the wake-ups
-//! of its way back would seem to be missing.
+//! The counters are dated by the moment in which the server ran INFO, not by the arrival of the reply. Otherwise the time that the reply
+//! took to travel back would look like a time without wake-ups.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -15,20 +16,21 @@ use crate::counters::{Readings, Window, count_growth};
 use rce_cluster::model::info::Number;
 use rce_cluster::model::node_snapshot::NodeSnapshot;
 
-/// Fewest intervals between polls that show what is usual for a server.
+/// The usual activity of a server is known only after this many poll intervals without a delay.
 const MIN_USUAL: usize = 2;
-/// Most intervals between polls that are kept to show what is usual for a server.
+/// The usual activity of a server is taken from at most this many recent poll intervals without a delay.
 const MAX_USUAL: usize = 6;
 /// The fewest wake-ups that must be missing to show a stall. One or two can be missing through timing alone.
 const MIN_MISSING_WAKE_UPS: f64 = 3.0;
-/// Seconds up to which a delay is short. Missing wake-ups must explain 80 % of the short part of a delay, and half of the rest. For a
-/// delay of 4 s, that is 2.6 s.
+/// Length of the first part of a delay, in seconds. To prove a stall, the missing wake-ups must account for 80 % of this first part, and
+/// for half of the rest. For a delay of 4 s, that is 1.6 s + 1 s = 2.6 s.
 const SHORT_DELAY: f64 = 2.0;
-/// Weight of the short part of a delay. The mean of this weight and 1 gives the 80 % that [`SHORT_DELAY`] describes.
+/// Weight of the first part of a delay. The mean of this weight and 1 gives the 80 % that [`SHORT_DELAY`] describes.
 const SHORT_DELAY_WEIGHT: f64 = 0.6;
-/// Wake-ups that a probe causes: its connection, its login, its PING and its end.
+/// Wake-ups of the server that one new connection of the exporter causes: the connect, the login, the PING and the close.
 const WAKE_UPS_PER_CONNECTION: f64 = 4.0;
-/// Wake-ups for each PING between polls. The other exporter of a pair sends as many, and may share the broken path.
+/// Wake-ups that are subtracted for each PING that the exporter sends between polls. It is two, because the second exporter of a
+/// redundant pair sends as many PINGs, perhaps over the same broken network path.
 const WAKE_UPS_PER_PING: f64 = 2.0;
 /// Bus pings that a server can send to each peer at the end of a stall: one is overdue, and one opens a new link.
 const BUS_PINGS_AFTER_STALL: f64 = 2.0;
@@ -85,8 +87,8 @@ pub(super) struct ActivityTracker {
 }
 
 impl ActivityTracker {
-    /// Adds a reply to INFO, which ran after the query had `waited` so long. Returns whether the server was blocked during the `delay`;
-    /// `None` without a delay or an earlier reply.
+    /// Adds a reply to INFO. `waited` is the time from the start of the query until the server ran INFO. Returns whether the server was
+    /// blocked during the `delay`; `None` without a delay or an earlier reply.
     pub(super) fn add_reply(
         &mut self,
         snapshot: &NodeSnapshot,
@@ -105,7 +107,8 @@ impl ActivityTracker {
         let all_wake_ups = span.growth(now.server.wake_ups, before.server.wake_ups)?;
         let bus_pings = span.growth(now.server.bus_pings, before.server.bus_pings).unwrap_or(0.0);
 
-        // A delay on the exporter's path holds up its probes and PINGs, too. Their wake-ups must not count as missing.
+        // The wake-ups that the exporter causes are left out. A network delay holds up its own connections and PINGs, too, and their
+        // missing wake-ups would look like a stall.
         let pings = count_growth(now.own_pings, before.own_pings) as f64;
         let wake_ups = (all_wake_ups - pings * WAKE_UPS_PER_PING).max(0.0);
 
@@ -116,7 +119,7 @@ impl ActivityTracker {
             return None;
         };
 
-        // CLIENT PAUSE blocks the clients, and lets the cluster bus go on.
+        // A running cluster bus rules out a stall, except after CLIENT PAUSE, which blocks the clients while the bus keeps running.
         let growth = LoopCounters { busy, wake_ups, bus_pings };
         let was_paused = now.pause_calls != before.pause_calls;
         if !was_paused && bus_pings >= self.count_pings_of_running_bus(snapshot, span.seconds, delay.seconds)
@@ -128,7 +131,7 @@ impl ActivityTracker {
         }
 
         if delay.may_include_clients {
-            // Clients that are cut off wake nobody, so only missing cycles of the server's timer prove a stall.
+            // Clients that are cut off cause no wake-ups either, so only missing cycles of the server's own timer prove a stall.
             let expected = self.count_timer_cycles(snapshot) * (span.seconds - delay.seconds / 2.0);
             return Some(all_wake_ups < expected);
         }
@@ -177,7 +180,7 @@ impl ActivityTracker {
             return false;
         }
 
-        // A server that always works has no time left to show more work.
+        // A server that was busy nearly all the time counts as blocked, because its busy time cannot rise any further to show a stall.
         let is_saturated = growth.busy > seconds - delay / 2.0;
         if is_saturated {
             return true;
@@ -187,7 +190,8 @@ impl ActivityTracker {
         let expected_wake_ups = lowest_rate * seconds;
         let missing_wake_ups = expected_wake_ups - growth.wake_ups;
 
-        // An uneven load can take away more wake-ups than a short delay does, so more must be missing than chance explains.
+        // An uneven load alone can lower the wake-ups by more than a short stall does. So the missing wake-ups must also exceed their
+        // usual variation.
         let spread = self.usual.iter().map(|usual| usual.wake_ups - lowest_rate).fold(0.0, f64::max);
         let by_chance = (spread * seconds).min(expected_wake_ups / 3.0).max(MIN_MISSING_WAKE_UPS);
         let seconds_to_explain = f64::midpoint(delay, delay.min(SHORT_DELAY) * SHORT_DELAY_WEIGHT);

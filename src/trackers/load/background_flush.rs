@@ -1,13 +1,13 @@
 //! How much of the time of a flush has blocked its node.
 //!
-//! From Redis 7.4 on, a flush frees the keys in a background thread, and only its own client waits. INFO commandstats and the slow
-//! log have that whole time. `eventloop_duration_cmd_sum` has only the time of commands in the main thread, so the flushes have
-//! blocked the node for what the other commands leave of it.
+//! From Redis 7.4 on, a flush frees the keys in a background thread, and only the client that sent it waits. INFO commandstats and the
+//! slow log still report that whole time. `eventloop_duration_cmd_sum` has only the time that commands spent in the main thread. So the
+//! flushes have blocked the node for that sum minus the time of all other commands.
 
 use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::node_snapshot::command_counts::CallField;
 
-/// The microseconds of all commands in the main thread.
+/// The field of INFO with the microseconds that all commands have spent in the main thread.
 pub(super) const MAIN_THREAD_MICROS: &str = "eventloop_duration_cmd_sum";
 
 pub(super) fn is_flush(command: &str) -> bool {

@@ -18,10 +18,10 @@ use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::node_snapshot::command_counts::{CallField, CommandCounts};
 use rce_cluster::model::time::MonotonicTime;
 
-/// The counters that every poll reads.
+/// The counters of a node's busy time. They come from plain INFO, so every poll has them.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct BusyReading {
-    /// When the reply arrived. A busy server writes it long after the query was sent.
+    /// When the reply arrived. The time of the query would be too early, because a busy server runs INFO long after it was sent.
     pub(super) at: MonotonicTime,
     thread: Option<ThreadTime>,
     /// Number of reads by I/O threads for which the main thread has waited in a busy loop. Only Valkey waits like that.
@@ -53,7 +53,8 @@ impl BusyReading {
         let cpu = share(now.cpu, then.cpu);
         let elapsed = share(now.elapsed, then.elapsed);
 
-        // The elapsed time has gone down in a reset that no other counter shows. The CPU time alone would overstate the load.
+        // If the elapsed time has gone down, the counters were reset, although no other counter shows it. Nothing is returned then,
+        // because the CPU time alone would overstate the load.
         if elapsed.is_none() && now.elapsed.and(then.elapsed).is_some() {
             return None;
         }
@@ -61,7 +62,7 @@ impl BusyReading {
         let has_spun = span.growth(self.awaited_reads, earlier.awaited_reads).is_some_and(|reads| reads > 0);
         let share = match (elapsed, cpu) {
             (Some(elapsed), _) if has_spun => elapsed,
-            // Asking the kernel which clients are ready takes CPU time, too.
+            // The higher share counts, because the elapsed time leaves out the CPU time for asking the kernel which clients are ready.
             (Some(elapsed), Some(cpu)) => elapsed.max(cpu),
             _ => elapsed.or(cpu)?,
         };
@@ -79,7 +80,7 @@ pub(super) struct CommandReading {
     counts: Arc<CommandCounts>,
 }
 
-/// Counters of INFO, or their growth.
+/// The value of each `Counter` in one reply to INFO.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Counters([u64; Counter::ALL.len()]);
 
@@ -148,8 +149,8 @@ impl CommandReading {
         })
     }
 
-    /// The commands that ran since an earlier reply. EXEC is left out, because its time is that of the commands in the transaction.
-    /// A flush has only its time in the main thread.
+    /// Lists the calls and the time of each command since an earlier reply. EXEC is left out, because its time repeats that of the
+    /// commands in the transaction. For a flush, only the time in the main thread counts.
     pub(super) fn list_calls_since(&self, earlier: &Self, span: Span) -> Vec<Calls<'_>> {
         let commands = self.counts.iter_with(&earlier.counts);
         let mut all = Vec::with_capacity(commands.len());

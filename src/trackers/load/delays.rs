@@ -19,7 +19,7 @@ const RECENT_SECONDS: f64 = 60.0;
 /// Number of recent requests of the exporter that the network must have held up. Healthy networks lose single packets, too.
 const MIN_HELD_UP: usize = 3;
 
-/// The last requests of the exporter to one node that were held up without a stall.
+/// Remembers the last requests of the exporter to one node that were delayed or lost a packet, although the node had no stall.
 #[derive(Clone, Debug, Default)]
 pub(super) struct DelayTracker {
     /// The time of the poll of each such request, oldest first.
@@ -27,7 +27,8 @@ pub(super) struct DelayTracker {
 }
 
 impl DelayTracker {
-    /// Adds a query and the PINGs before it. The `load` must have the stalls and the slow replies of that query.
+    /// Adds a query and the PINGs before it, and returns what delays the node's requests. `load` must already contain the stalls and the
+    /// slow replies of this query.
     pub(super) fn add_query(&mut self, snapshot: &NodeSnapshot, load: &NodeLoad, limits: &Limits) -> Delays {
         let now = snapshot.queried_at;
         let is_recent = |at: MonotonicTime| now.seconds_since(at) <= RECENT_SECONDS;
@@ -47,7 +48,8 @@ impl DelayTracker {
     }
 }
 
-/// Counts the waits for PINGs that exceeded the usual time of a reply by as much as a stall. Waits for a lost packet are left out.
+/// Counts the PINGs whose reply took longer than usual by at least the length of the shortest stall. Waits for a lost packet are left
+/// out.
 fn count_long_waits(snapshot: &NodeSnapshot, load: &NodeLoad, limits: &Limits) -> usize {
     let Some(usual) = load.usual_response else { return 0 };
     let shortest = usual + find_shortest_stall(limits);

@@ -37,7 +37,7 @@ impl ThreadTime {
         time.cpu.or(time.elapsed).map(|_| time)
     }
 
-    /// The seconds of work by the better source.
+    /// The seconds for which the thread has worked: the elapsed time if the server reports it, or else the CPU time.
     pub fn seconds(&self) -> f64 {
         self.elapsed.or(self.cpu).unwrap_or(0.0)
     }
@@ -55,7 +55,7 @@ pub struct Busy {
 }
 
 impl Busy {
-    /// Share of the busy time that a thread spends on a processor, unless it waits for something.
+    /// A thread counts as waiting if it spends less than this share of its busy time on a processor.
     const MIN_CPU_SHARE: f64 = 0.7;
 
     /// Whether the thread waits for a disk or a processor during a good part of its busy time.
@@ -147,8 +147,8 @@ pub struct TimeUse {
     pub busy: Busy,
     /// The shares in the order of [`Activity::ALL`]. They do not overlap.
     pub(crate) activities: [f64; Activity::ALL.len()],
-    /// The commands that take most time, at most `TimeUse::MAX_COMMANDS`, in that order. Commands that are no requests, such as
-    /// those of this exporter, are only listed if they take a notable share.
+    /// The commands that take most time, longest first, at most `TimeUse::MAX_COMMANDS`. Commands for monitoring and administration, such
+    /// as those of this exporter, are listed only if they take at least 5 % of the time.
     pub commands: Vec<CommandTime>,
     pub traffic: Traffic,
 }
@@ -160,7 +160,8 @@ impl TimeUse {
         self.activities[activity as usize]
     }
 
-    /// The share of all activities. It exceeds the busy share where only CPU time is reported and commands wait.
+    /// The sum of the shares of all activities. It can exceed the busy share on a server that reports only CPU time, because the time of
+    /// a command includes waiting.
     pub fn total(&self) -> f64 {
         self.activities.iter().sum()
     }
@@ -183,7 +184,7 @@ pub struct SlowReplies {
     pub share: f64,
     /// The median seconds of the slow replies.
     pub seconds: f64,
-    /// The seconds of the node's fast replies. If the node has had no fast reply, the value comes from its peers.
+    /// The node's usual response time in seconds. If the node has never replied fast, it is the longest usual time of the other nodes.
     pub usual_seconds: f64,
     /// When the first slow reply came.
     pub since: MonotonicTime,
@@ -235,16 +236,16 @@ pub struct NodeLoad {
     /// How busy the main thread was in the last 15 seconds; `None` until the node has replied twice, and while it loads its data.
     pub busy: Option<Busy>,
     pub time_use: Option<Arc<TimeUse>>,
-    /// The time use when the node was neither saturated nor slow, up to ten minutes before it became so.
+    /// `time_use` from up to ten minutes before the node became saturated or slow, for comparison.
     pub usual_time_use: Option<Arc<TimeUse>>,
     /// Whether the main thread has no time left.
     pub is_saturated: bool,
     pub slow_replies: Option<SlowReplies>,
-    /// The lost packets on the path to the node; `None` unless they are many.
+    /// The packet loss between the exporter and the node; `None` unless the loss is heavy.
     pub packet_loss: Option<PacketLoss>,
     /// What holds up requests to the node. It is also known in a poll without a reply.
     pub delays: Delays,
-    /// The delays of the last five minutes, oldest first.
+    /// The times in which the network held up the exporter's requests to the node, within the last five minutes, oldest first.
     pub link_delays: Arc<[LinkDelay]>,
     /// Seconds of the node's fastest recent reply.
     pub usual_response: Option<f64>,

@@ -10,10 +10,10 @@ use rce_cluster::model::check_limits::Limits;
 use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::node_snapshot::pings::{SHORTEST_STALL, Scope};
 
-/// Share of the time for which single connections may wait without counting as a delay. A packet loss of 5 % takes about half of this
-/// share. For example, of 3 s of such waits within 10 s, 1 s counts.
+/// Waits on a single connection, which lost packets cause, count as a delay only beyond this share of the time. For example, of 3 s of
+/// such waits within 10 s, 1 s counts. A packet loss of 5 % causes waits of about half this share.
 const TOLERATED_LOSS_TIME: f64 = 0.2;
-/// Weight of the newest interval in the mean of the intervals without a delay.
+/// Weight of the newest poll interval in the moving average of the traffic and the busy time. Only intervals without a delay enter it.
 const CALM_WEIGHT: f64 = 0.2;
 
 /// Counters of a server, or their growth per second.
@@ -25,7 +25,7 @@ struct LinkCounters {
     busy: f64,
 }
 
-/// The seconds of the waits since the last reply.
+/// For how many seconds the exporter's PINGs have waited since the node's last reply, by the kind of wait.
 #[derive(Clone, Copy, Debug, Default)]
 struct WaitedSeconds {
     on_one_connection: f64,
@@ -70,7 +70,8 @@ impl LinkDelays {
             self.add_calm(rates);
         }
 
-        // A thread with much work also serves its connections one after the other.
+        // The delay is blamed on the network only if extra work of the node explains less than half of it. A busy main thread also
+        // replies to its connections at different times, which looks the same.
         let extra_work = (rates.busy - self.calm.unwrap_or_default().busy).max(0.0) * elapsed;
         if extra_work < seconds / 2.0 {
             let delay = LinkDelay { at, seconds, bytes, calm_bytes: self.calm.map(|calm| calm.bytes) };

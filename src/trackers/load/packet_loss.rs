@@ -1,8 +1,9 @@
 //! Whether the network between the exporter and a node loses many packets.
 //!
-//! A loss of 5 % in both directions holds up a tenth of the requests, and a loss of 20 % in one direction a fifth. The tolerated share, a
-//! seventh of the requests, lies between the two. Losses above that share add up, and 15 of them make a heavy loss. So a higher loss shows
-//! sooner: a fifth of the requests after about 260 requests, and half of them after 42.
+//! A packet loss of 5 % in both directions delays a tenth of the requests, and a loss of 20 % in one direction delays a fifth. The
+//! tolerated share, a seventh of the requests, lies between the two. The lost packets beyond that share are added up, and the loss is
+//! *heavy* when they reach 15. So a higher loss is detected sooner: after about 260 requests if a fifth of them lose a packet, and after
+//! 42 if half of them do.
 
 use super::facts::PacketLoss;
 use crate::counters::count_growth;
@@ -12,13 +13,13 @@ use rce_cluster::model::node_snapshot::NodeSnapshot;
 const TOLERATED_SHARE: f64 = 1.0 / 7.0;
 /// Number of losses above [`TOLERATED_SHARE`] from which the loss is heavy. The loss stays heavy until no such excess is left.
 const HEAVY_EXCESS: f64 = 15.0;
-/// The most losses above [`TOLERATED_SHARE`] that are remembered.
+/// Upper limit of the sum of losses above [`TOLERATED_SHARE`], so that a heavy loss ends soon after the network has recovered.
 const MAX_EXCESS: f64 = 30.0;
 /// Number of lost packets from which the path counts as lossy. Fewer can be a single mishap.
 const MIN_LOST: u64 = 3;
 /// Requests in a row without a loss after which the loss has ended.
 const CLEAN_REQUESTS: u64 = 60;
-/// The most polls in a row without a reply that a heavy loss explains.
+/// If a node misses more polls in a row than this, packet loss does not explain its silence, and is not reported.
 const MAX_MISSED_POLLS: u64 = 3;
 
 /// The requests to one node since they began to lose more packets than is tolerated.

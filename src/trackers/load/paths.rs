@@ -1,9 +1,9 @@
-//! What is known about the path to a node beyond one process of the exporter or of the node. Without it, the first replies after
-//! a restart would become the usual ones, however slow they are.
+//! Facts about the network path to a node that outlive a restart of the exporter or of the node. Without them, the first response times
+//! after a restart would become the usual ones, however slow they are.
 //!
-//! The time of a reply depends on where the exporter runs, so only the differences between the nodes are kept. An exporter that
-//! moves to another region may find another node nearest. So the largest difference counts for all nodes: if they have replied
-//! in 1 to 80 ms, each may now take 79 ms longer than the fastest.
+//! Response times depend on where the exporter runs, so only the differences between the nodes are stored. If the exporter moves to
+//! another region, a different node may be nearest. So the largest difference is allowed for every node: if the nodes replied in 1 to 80
+//! ms before, each may now take 79 ms longer than the fastest one.
 
 use serde::{Deserialize, Serialize};
 
@@ -14,8 +14,8 @@ use crate::requests::FallWatch;
 pub(super) struct NodePath {
     /// Seconds by which the node's usual response time exceeds that of the fastest node; `None` until the node has a usual time.
     pub(super) excess_seconds: Option<f64>,
-    /// The node's usual response time, stored while slow replies cost requests. If all nodes are slow, `excess_seconds` cannot show the
-    /// slowness.
+    /// The node's usual response time, stored only while its replies are slow and its requests have fallen. It is needed if all nodes are
+    /// slow, because the differences in `excess_seconds` do not show that.
     pub(super) held_usual_seconds: Option<f64>,
     /// Follows whether the node's requests fell when its replies became late.
     pub(super) late_replies: FallWatch,

@@ -3,9 +3,10 @@
 //! A reply is slow if it exceeds the node's usual time by `slow_reply_seconds`, and takes twice that time. Time in which the exporter
 //! itself did not run is not counted, and neither is a lost packet or a measured stall.
 //!
-//! If most nodes are late in the same poll, the exporter's own path may be slow, so only the busy nodes count. And a time that
-//! lasts for an hour becomes the usual one. Neither holds while the successful requests have fallen since the replies became late:
-//! see `requests::fall`. After a restart, `paths` keeps slow replies from becoming usual at once.
+//! There are two exceptions. If most nodes are late in the same poll, the exporter's own network may be slow, so only the replies of busy
+//! nodes count as slow. And a response time that lasts for an hour becomes the usual one. Neither exception applies if the successful
+//! requests fell when the replies became late, and are still low: see `requests::fall`. After a restart, `paths` keeps slow replies from
+//! becoming usual at once.
 //!
 //! A node that has been busy ever since the exporter started has no usual time of its own, and gets the longest one of the other
 //! nodes.
@@ -25,26 +26,26 @@ use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::node_snapshot::pings::Scope;
 use rce_cluster::model::time::MonotonicTime;
 
-/// Number of the last queries that are judged.
+/// Slow replies are counted among this many of the most recent queries to a node.
 const WINDOW: u64 = 40;
-/// The fewest slow replies that are reported.
+/// Slow replies are reported only if there are at least this many in the window.
 const MIN_SLOW: usize = 4;
-/// The fewest seconds between the first and the last of the slow replies.
+/// Slow replies are reported only if the first and the last of them are at least this many seconds apart.
 const MIN_SECONDS: f64 = 10.0;
-/// The slow replies are over when the row of fast replies since then has less than this probability. For example, if half of the
-/// replies were slow, seven fast ones in a row end the trouble.
+/// A node has recovered when its run of fast replies would have less than this probability if it were still slow. For example, if half of
+/// its replies were slow, seven fast ones in a row are enough.
 const MIN_CHANCE: f64 = 0.01;
 /// Seconds without a slow reply after which nothing is reported, until the next slow reply. It is less than the hold of `node_slow`.
 const MAX_QUIET_SECONDS: f64 = 40.0;
-/// Number of queries without a slow reply that must be exceeded, in addition to [`MAX_QUIET_SECONDS`].
+/// In addition to [`MAX_QUIET_SECONDS`], more than this many queries must pass without a slow reply before nothing is reported.
 const MAX_QUIET_QUERIES: u64 = 4;
-/// The usual response time is the shortest one in this number of periods. So a longer path becomes usual within an hour.
+/// The usual response time is the shortest one in this many recent periods. So a permanently slower network becomes usual within an hour.
 const PERIODS: usize = 6;
 /// Length of one of the `PERIODS`, in seconds.
 const PERIOD_SECONDS: f64 = 600.0;
-/// Busy share from which a node may never reply at once, so that its replies do not show the length of its path.
+/// The late replies of a node that is at least this busy are not learned as usual, because they show its load and not the network.
 const MAX_USUAL_BUSY: f64 = 0.85;
-/// Busy share from which a node explains a late reply although most nodes are late.
+/// A late reply of a node that is at least this busy counts as slow, even if most other nodes are late, too.
 const MIN_BUSY: f64 = 0.5;
 /// Number of recent queries that the network must have held up for the link of a node to count as broken. Four in a row are enough, too.
 const MIN_LOST: u32 = 14;
@@ -146,7 +147,8 @@ impl ReplyTimes {
         self.judge(at, usual, fall, surroundings.limits)
     }
 
-    /// Limits the usual time of a node that was known before the exporter or the node restarted.
+    /// After a restart of the exporter or the node, caps the node's usual response time with the facts stored in `path`, so that slow
+    /// replies do not become usual at once.
     fn inherit_usual(&mut self, at: MonotonicTime, path: &NodePath, surroundings: &Surroundings<'_>) {
         if self.queries == 0 {
             self.inherited_excess = path.excess_seconds.map(|_| surroundings.largest_excess);
@@ -189,7 +191,7 @@ impl ReplyTimes {
         }
     }
 
-    /// Adds what has held up a query, and returns whether a late reply to it counts.
+    /// Records whether the network has held up this query. Returns whether a late reply to the query counts as a slow reply of the node.
     fn add_wait(
         &mut self,
         snapshot: &NodeSnapshot,
@@ -202,7 +204,8 @@ impl ReplyTimes {
         let is_on_link = is_lost || wait.is_some_and(|it| it.scope == Scope::EachConnection && !is_busy);
         self.lost = (self.lost << 1 | u64::from(is_on_link)) % (1 << WINDOW);
         if is_on_link {
-            // Single lost packets do not delay each reply, and those of the exporter alone cost no requests.
+            // Several late replies in a row count if the requests have fallen, too. Occasional lost packets would not delay every reply,
+            // and a problem on the exporter's own path would not lower the requests.
             if costs_requests && self.late_in_a_row >= MIN_SLOW {
                 return true;
             }
@@ -212,7 +215,7 @@ impl ReplyTimes {
             return is_broken && !is_lost && !surroundings.do_most_lose_packets;
         }
 
-        // A measured stall is already in the list of stalls, together with the stalls that no poll has met.
+        // A reply that was late because of a measured stall counts only on a busy node, because it is already reported as a stall.
         let is_stall = snapshot.pings.sent > 0
             && wait.is_some_and(|it| {
                 it.scope == Scope::Node && it.seconds() >= find_tolerated_wait(surroundings.limits)
@@ -271,7 +274,8 @@ impl ReplyTimes {
             return None;
         }
 
-        // One long stall has many missing replies and at most one slow reply.
+        // Two late replies must have arrived. That rules out one long stall, which causes many missing replies but at most one late
+        // reply.
         let times = Vec::from_iter(self.slow.iter().filter_map(|slow| slow.seconds));
         if times.len() < 2 {
             return None;

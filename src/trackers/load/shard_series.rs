@@ -12,7 +12,7 @@ use facts::{Column, Figure, MAX_STEPS, Point, ShardSeries};
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::time::MonotonicTime;
 
-/// Poll intervals between two polls above which the time between them was not observed.
+/// If two polls are more than this many poll intervals apart, the charts show a gap between them.
 const MAX_PAUSE_INTERVALS: f64 = 1.5;
 
 #[derive(Clone, Debug, Default)]
@@ -54,7 +54,8 @@ impl SeriesTracker {
         self.series.clone()
     }
 
-    /// Gives each new shard a column. Without shard ids, the name of a shard can change with its nodes: such a shard keeps its column.
+    /// Assigns a column of the series to each new shard. A shard that was only renamed keeps its column. That happens on servers without
+    /// shard ids, where the name of a shard can change with its nodes.
     fn assign_columns(&mut self, view: &ClusterView, last: Option<&ClusterView>, step: u64) {
         let columns = Arc::make_mut(&mut self.series.columns);
         let names: BTreeSet<&Arc<str>> = view.owners().map(|owner| &owner.shard).collect();

@@ -23,7 +23,7 @@ const REQUESTED_ENTRIES: u64 = 32;
 /// The commands that empty the log. Valkey has both.
 const RESETS: [&str; 2] = ["slowlog|reset", "commandlog|reset"];
 
-/// What the slow log of a process has shown so far.
+/// The id that the next entry in a server's slow log will get, as far as it is known.
 #[derive(Clone, Copy, Debug, Default)]
 enum LogPosition {
     #[default]
@@ -33,7 +33,7 @@ enum LogPosition {
     NextId(u64),
 }
 
-/// Whether the ids show all slow commands of a process.
+/// Whether the ids of the slow log's entries give an exact count of a server's slow commands.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum Accuracy {
     #[default]
@@ -66,7 +66,8 @@ pub(super) struct SlowLogTracker {
     position: LogPosition,
     total: u64,
     accuracy: Accuracy,
-    /// Whether the log was due and has not arrived. A poll reads only some logs of a large cluster.
+    /// Whether the log is due to be read and has not been read yet. That can take several polls, because in a large cluster each poll
+    /// reads the logs of only some nodes.
     is_awaited: bool,
     /// Whether the log was reset since it was last read.
     was_reset: bool,
@@ -203,8 +204,8 @@ fn choose_interval(snapshot: &NodeSnapshot, length: u64, clock: WallClock, load:
     if is_old { FULL_INTERVAL } else { ACTIVE_INTERVAL }
 }
 
-/// Whether the counts by command show that nobody has reset the log. Before Redis 7, those counts do not list subcommands such as `SLOWLOG
-/// RESET`.
+/// Whether INFO commandstats proves that nobody has reset the slow log. It cannot before Redis 7, because it does not list subcommands
+/// such as `SLOWLOG RESET` there. An entry for `cluster|info` shows that it lists them.
 fn has_never_dropped_entries(snapshot: &NodeSnapshot) -> bool {
     let has_run = |name| snapshot.command_counts.as_ref().is_some_and(|counts| counts.find(name).is_some());
     has_run("cluster|info")

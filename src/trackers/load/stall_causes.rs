@@ -1,7 +1,8 @@
 //! Finds the stalls between two replies to INFO commandstats, and their cause.
 //!
-//! A wait of the exporter is a stall if the server has spent about that much more time than usual on something, or if it is confirmed
-//! that the server was blocked. Without a wait, the counters prove a stall only if each call, fork or expired key took long.
+//! A wait of the exporter is a stall if the server has spent about that much more time than usual on commands, forks or expiry, or if
+//! PINGs or counters confirm that the server was blocked. If the exporter has not waited, the counters prove a stall only if the average
+//! call, fork or expired key took as long as a stall.
 
 use super::busy_time::{CommandReading, Counter};
 use super::facts::{Activity, TimeUse};
@@ -10,10 +11,10 @@ use rce_cluster::model::event_log::stall::{CLIENT_PAUSE, StallCause};
 use rce_cluster::model::node_snapshot::pings::{SHORTEST_STALL, Scope, Wait};
 use rce_cluster::model::time::MonotonicTime;
 
-/// Seconds from which a wait has ended with a later poll, and so may be much longer than its stall.
+/// A wait of at least this many seconds may be much longer than the stall that caused it, because only a later poll has seen its end.
 const INEXACT_WAIT: f64 = 2.0;
 
-/// Share of a stall that a thread spends on a CPU if its own work is the cause.
+/// If the main thread was on a CPU for less than this share of a stall, the node lacked CPU time, and its work was not the real cause.
 const MIN_CPU_SHARE: f64 = 0.4;
 
 /// Share of a wait that unusual work must fill to count as its cause.
@@ -48,10 +49,10 @@ pub(super) struct Period<'a> {
     pub(super) shortest_alone: f64,
 }
 
-/// Something that may have blocked the node.
+/// One kind of work that may have blocked the node: a command, forks, or the expiry of keys.
 struct BlockingWork {
     cause: StallCause,
-    /// The time that this work has taken beyond its usual time. All of its time counts if each piece is a stall.
+    /// The seconds that this work has taken beyond its usual time. If `piece` is set, each call was a stall, so all of its time counts.
     seconds: f64,
     /// The mean seconds of one call, fork or expired key; `None` if that is too short for a stall.
     piece: Option<f64>,
@@ -81,8 +82,8 @@ pub fn waits_by_design(command: &str) -> bool {
 }
 
 impl Period<'_> {
-    /// Whether the thread was on a CPU for far less than the `seconds` of its stalls. Servers measure their work by the clock, so
-    /// any work seems slow then.
+    /// Whether the main thread got far less CPU time than its stalls lasted (`seconds`). The `cause` may then only seem slow, because
+    /// servers measure their work in wall-clock time.
     pub(super) fn has_lacked_cpu(&self, cause: &StallCause, seconds: f64) -> bool {
         let needs_cpu = match cause {
             StallCause::Command(name) => !waits_by_design(name),
@@ -103,7 +104,7 @@ impl Period<'_> {
         stalled_cpu_seconds < seconds * MIN_CPU_SHARE
     }
 
-    /// Finds the stalls that the `waits` have met, oldest first, and then the stalls that only the counters show.
+    /// Finds the stalls that caused the exporter's `waits`, oldest first, followed by the stalls that only the counters show.
     pub(super) fn find_stalls(&self, waits: &[Wait]) -> Vec<FoundStall> {
         let all = self.list_work(!waits.is_empty());
         let mut left: f64 = all.iter().map(|work| work.seconds).sum();
@@ -117,7 +118,8 @@ impl Period<'_> {
             let needed = waited * if waited < INEXACT_WAIT { MIN_WORK_SHARE } else { MIN_INEXACT_WORK_SHARE };
             let work = if left >= needed { main } else { None };
 
-            // Several short stalls do not prove that a long wait was one stall. Such stalls are counted below, and so are all forks.
+            // If the work consists of calls that are each shorter than the wait, an unconfirmed wait need not have been one stall. It is
+            // skipped here, and the calls are counted as separate stalls after this loop. Short forks are always counted that way.
             let has_pieces = work.and_then(|it| it.piece).is_some_and(|piece| piece < needed);
             if has_pieces && (!is_confirmed || work.is_some_and(|it| it.cause == StallCause::Fork)) {
                 continue;
@@ -143,12 +145,12 @@ impl Period<'_> {
         stalls
     }
 
-    /// Computes the seconds of the stall that a wait has met. A stall begins before the PING that meets it. So the time that the server has
-    /// `measured` is more exact than the wait, as far as it fits between the replies. For example, a wait of 0.6 s with 0.9 s of measured
-    /// work is a stall of 0.9 s, if the node's replies around it were at least 0.9 s apart.
+    /// Computes the length of the stall that caused a wait, in seconds. A stall begins before the PING that runs into it, so the wait is
+    /// too short. The time that the server has `measured` is used instead, as far as it fits between the node's replies. For example, a
+    /// wait of 0.6 s with 0.9 s of measured work is a stall of 0.9 s, if the replies around it were at least 0.9 s apart.
     fn measure_stall(&self, wait: &Wait, work: &BlockingWork, measured: f64) -> f64 {
         let waited = wait.seconds();
-        // Without an earlier measurement, the time can be that of many fast calls.
+        // If the node's usual time use is unknown, the measured time may be that of many fast calls. The wait is then the upper limit.
         let is_exact = work.piece.is_some() || self.calm.is_some();
         let longest = if is_exact { wait.end.seconds_since(wait.replied_at) } else { waited };
         measured.min(longest).max(if waited < INEXACT_WAIT { waited } else { waited / 2.0 })
@@ -191,7 +193,8 @@ impl Period<'_> {
 
         let usual = self.calm.map_or(0.0, |time| time.share_of(Activity::Expiry) * self.span.seconds);
         let seconds = self.growth(Counter::ExpiryMillis) / 1e3;
-        // The search for expired keys takes some time, even if it finds only one.
+        // Expiry needs the higher limit to count as a stall, because the search for expired keys takes some time even if it finds only
+        // one.
         let piece = measure_piece(seconds, self.growth(Counter::ExpiredKeys), self.shortest_alone);
         if has_waited || piece.is_some() {
             all.push(BlockingWork::new(StallCause::Expiry, seconds, usual, piece));
@@ -199,7 +202,8 @@ impl Period<'_> {
         all
     }
 
-    /// The cause of a stall for which servers report no time. It must account for the `needed` seconds.
+    /// Finds the cause of a stall that no measured work explains: a delayed fsync, eviction, CLIENT PAUSE, or an unknown cause. Eviction
+    /// counts only if the node was busy for `needed` seconds more than usual.
     fn find_unmeasured_cause(&self, needed: f64) -> StallCause {
         if self.growth(Counter::DelayedFsyncs) > 0.0 {
             return StallCause::Disk;
@@ -207,7 +211,8 @@ impl Period<'_> {
 
         let busy = self.now.reading.measure_busy_since(&self.last.reading, self.span).unwrap_or_default();
         let calm = self.calm.map(|time| time.busy).unwrap_or_default();
-        // A node that always evicts may as well have waited for its disk.
+        // A node with an AOF that evicts all the time may have waited for its disk instead. So only its extra CPU time counts as
+        // eviction.
         let may_wait_for_disk = self.has_aof && self.calm.is_none_or(|time| time.traffic.evicted_keys > 0.0);
         let excess = if may_wait_for_disk {
             busy.cpu.unwrap_or(0.0) - calm.cpu.unwrap_or(0.0)

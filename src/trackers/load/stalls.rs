@@ -15,13 +15,14 @@ use rce_cluster::model::event_log::stall::{Stall, StallCause};
 use rce_cluster::model::node_snapshot::pings::SHORTEST_STALL;
 use rce_cluster::model::time::MonotonicTime;
 
-/// Seconds in which further stalls of a node with the same cause are no new event, unless they are twice as long.
+/// After an event for a stall, further stalls of the node with the same cause create no event for this many seconds, unless they are at
+/// least twice as long.
 const EVENT_INTERVAL: f64 = 60.0;
-/// Seconds in which repeated stalls add up.
+/// The window, in seconds, over which the repeated stalls of a node are added up.
 pub const STALL_WINDOW: f64 = 300.0;
 /// The most stalls of one node that are counted for a finding. This many of the shortest stalls fill [`STALL_WINDOW`].
 pub(super) const MAX_COUNTED: usize = 1200;
-/// Number of long stalls that are stored of one node.
+/// The most stalls of one node that `RecentStalls` keeps. The oldest is dropped first.
 const MAX_PER_NODE: usize = 8;
 /// By how much the time of an entry of the slow log may be off.
 const SLOW_LOG_PRECISION: Duration = Duration::from_secs(2);
@@ -31,7 +32,8 @@ pub(super) fn find_shortest_stall(limits: &Limits) -> f64 {
     SHORTEST_STALL.min(limits.node_response_seconds)
 }
 
-/// Seconds from which repeated stalls are reported. A user who has raised a limit for replies wants no alert for shorter waits.
+/// Returns how many seconds a stall must last to count towards a finding about repeated stalls. If the user has raised
+/// `slow_reply_seconds` or `node_response_seconds`, the result rises too, because that user wants no alert for shorter waits.
 pub fn find_tolerated_wait(limits: &Limits) -> f64 {
     let is_raised = limits.node_response_seconds > Limits::default().node_response_seconds;
     limits.slow_reply_seconds.max(if is_raised {

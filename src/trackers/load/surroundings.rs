@@ -20,9 +20,9 @@ pub(super) struct Surroundings<'a> {
     pub(super) view: &'a ClusterView,
     pub(super) requests: &'a RequestTracker,
     pub(super) limits: &'a Limits,
-    /// The longest usual time of any node.
+    /// The longest usual response time of any node, in seconds.
     pub(super) usual_of_peers: Option<f64>,
-    /// The shortest time of any node, whether usual or in this poll.
+    /// The shortest response time of any node, in seconds, among both the usual times and those of this poll.
     pub(super) fastest: Option<f64>,
     /// The most seconds by which the usual time of a node exceeds that of the fastest node.
     pub(super) largest_excess: f64,

@@ -42,7 +42,8 @@ pub(super) struct SyncTimes {
 }
 
 impl SyncTimes {
-    /// Adds a poll. Only the `full_syncs` that primaries have counted show a sync between two polls.
+    /// Adds a poll. `full_syncs` has the syncs that primaries have counted, which also show a sync that began and ended between two
+    /// polls.
     pub(super) fn update(&mut self, view: &ClusterView, member: &Member, full_syncs: &[FullSyncs]) {
         let mut new = full_syncs.iter().rev().take_while(|sync| sync.seen_at == view.polled_at);
         let is_counted = new.any(|sync| sync.count > 0 && sync.shard == member.shard);

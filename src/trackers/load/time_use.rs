@@ -3,8 +3,8 @@
 //! Servers measure commands, expiry and forks. The remaining CPU time is divided by what the node has handled, with the weights below.
 //! Only their ratios matter. They are rough costs from `redis-benchmark` on Redis 7.0 and Valkey 9, without TLS.
 //!
-//! Waiting is the busy time minus the CPU time. A command for monitoring or administration is listed only if it takes at least 5
-//! % of the time.
+//! Waiting is the busy time minus the CPU time. A command for monitoring or administration is listed only if it takes at least 5 % of the
+//! time.
 
 use super::busy_time::{Calls, CommandReading, Counter};
 use super::facts::{Activity, CommandTime, TimeUse, Traffic};
@@ -20,7 +20,8 @@ const PER_BYTE: f64 = 0.0005;
 /// Largest share of the time that defragmentation takes with default settings. Servers report only for how long it has been active.
 const MAX_DEFRAGMENTATION: f64 = 0.25;
 
-/// Share from which a command is listed that is no request. This exporter's own commands stay far below it.
+/// A command for monitoring or administration is listed only if it takes this share of the time. The exporter's own commands take far
+/// less.
 const MIN_OVERHEAD_SHARE: f64 = 0.05;
 
 pub(super) fn measure_time_use(now: &CommandReading, earlier: &CommandReading, span: Span) -> TimeUse {
@@ -41,7 +42,7 @@ pub(super) fn measure_time_use(now: &CommandReading, earlier: &CommandReading, s
     let busy = now.reading.measure_busy_since(&earlier.reading, span).unwrap_or_default();
     let mut time = TimeUse { busy, traffic, commands: list_longest(&calls, seconds), ..TimeUse::default() };
 
-    // A command that starts a child process has the fork in its own time.
+    // The time of a command that starts a child process includes its fork. So the shares can overlap, and their sum is capped at 1.
     let forks = rate(Counter::Forks) * now.fork_seconds;
     let commands = sum_commands(&calls, traffic.reads * seconds) / seconds;
     let mut left = 1.0;
@@ -75,8 +76,9 @@ fn list_longest(calls: &[Calls<'_>], seconds: f64) -> Vec<CommandTime> {
         .collect()
 }
 
-/// Adds up the seconds of all commands. The server counts commands inside scripts twice, so an estimate of their time is subtracted.
-/// A command that came with a network read of its own certainly ran outside of scripts.
+/// Adds up the seconds of all commands. The server counts a command inside a script twice, as itself and as part of the script, so an
+/// estimate of that time is subtracted. The estimate uses the number of network `reads`: a command that needed its own read was sent by a
+/// client, and not by a script.
 fn sum_commands(calls: &[Calls<'_>], reads: f64) -> f64 {
     let mut scripts = 0.0;
     let mut script_calls = 0.0;
@@ -102,7 +104,8 @@ fn divide_rest(time: &mut TimeUse, defragmenting: f64) {
     let traffic = time.traffic;
     let rest = (busy.share - time.total()).max(0.0);
 
-    // A thread that gets too little of a processor waits during all activities alike. One that waits for a disk does so between them.
+    // The remaining time is split into work and waiting by the thread's overall ratio of CPU time to busy time. That fits a thread that
+    // gets too little CPU, which waits during all activities alike. Waiting for a disk happens between the activities.
     let on_cpu = busy.cpu.map_or(1.0, |cpu| (cpu / busy.share.max(f64::EPSILON)).min(1.0));
     let defragmentation = (defragmenting * MAX_DEFRAGMENTATION).min(rest * on_cpu);
     let working = rest * on_cpu - defragmentation;

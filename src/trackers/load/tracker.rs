@@ -35,11 +35,11 @@ use rce_cluster::model::node_snapshot::pings::Scope;
 use rce_cluster::model::time::MonotonicTime;
 use rce_cluster::parse::slow_log::{SlowLog, SlowLogFailure};
 
-/// The load is measured over 15 seconds. Polls start a little early or late.
+/// The window over which the load is measured. It is slightly less than 15 seconds, because polls start a little early or late.
 const WINDOW: Window = Window { seconds: 14.7, spacing: 3.0 };
-/// Shortest time that shows a load, in seconds.
+/// The load is computed only from readings that are at least this many seconds apart.
 const MIN_SECONDS: f64 = 0.9;
-/// Seconds after which another measurement becomes the usual one.
+/// Seconds between two updates of a node's usual time use.
 const USUAL_INTERVAL: f64 = 300.0;
 /// Time between two readings of the slow log of a node that stays saturated or slow.
 const SLOW_LOG_INTERVAL: Duration = Duration::from_secs(30);
@@ -64,7 +64,7 @@ struct ProcessLoad {
     load: NodeLoad,
 }
 
-/// The load of all nodes. The long stalls and the facts about the paths are stored.
+/// Tracks the load of all nodes. Only the long stalls and the facts about the network paths are saved in the state file.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct LoadTracker {
     pub(crate) stalls: RecentStalls,
@@ -96,7 +96,7 @@ impl LoadTracker {
             self.processes.get(&member.id).map_or_else(EarlierReplies::default, |it| it.replies.summarize())
         });
         let surroundings = Surroundings::new(view, replies, &self.paths, requests, limits);
-        // If no node replies, the exporter may have waited only for its own network.
+        // If no node replies, the exporter's own network may be the cause, so the poll does not count towards slow replies.
         let is_blind = are_all_silent(view);
 
         let mut loads = Vec::with_capacity(view.members.len());
@@ -262,7 +262,8 @@ impl ProcessLoad {
             self.load.time_use = Some(Arc::new(measure_time_use(now, first, span)));
         }
 
-        // Where only CPU time is reported, the time of commands also shows the waiting for a processor.
+        // On a server that reports only CPU time, the busy share misses the time spent waiting for a processor. The time of commands
+        // includes that waiting, so the higher of the two counts.
         if let (Some(busy), Some(time)) = (&mut self.load.busy, &self.load.time_use)
             && now.reading.has_only_cpu_time()
         {
@@ -270,7 +271,8 @@ impl ProcessLoad {
         }
     }
 
-    /// Remembers a time use without a stall. That is the time use of the whole window, or else that of the last `span`.
+    /// Updates `calm_use`, the time use with which stalls are compared. It is that of the whole window if the window has no stall, or
+    /// else that of the last `span` if that span has none.
     fn update_calm_use(
         &mut self,
         new_stalls: &[Stall],
@@ -290,7 +292,8 @@ impl ProcessLoad {
         }
     }
 
-    /// Decides whether the node is saturated, and what is usual for it.
+    /// Decides whether the node is saturated. Requests its slow log while it is saturated or slow, and otherwise updates its usual time
+    /// use.
     fn update_saturation(&mut self, now: MonotonicTime, limits: &Limits) {
         let load = &mut self.load;
         let limit = find_busy_limit(load, limits);

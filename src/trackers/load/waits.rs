@@ -30,12 +30,13 @@ impl MissedQueries {
     }
 }
 
-/// The long waits for one process. They do not overlap, and the oldest is first.
+/// The long waits of the exporter for one server process, oldest first. They do not overlap.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Waits {
-    /// The waits up to the last reply, until the caller takes them. A wait in which the server was blocked has [`Scope::Node`].
+    /// The waits up to the last reply, which stay here until the caller takes them. Those in which the server was blocked have
+    /// [`Scope::Node`].
     pub(super) decided: Vec<Wait>,
-    /// The waits since the last reply. The counters in the next reply decide about them.
+    /// The waits since the last reply. The counters in the next reply will show whether the server was blocked during them.
     new: Vec<Wait>,
     silence: Option<MissedQueries>,
     /// Whether the network loses packets on the way to the node. Its clients may then send fewer requests, too.
@@ -62,7 +63,7 @@ impl Waits {
             return;
         };
 
-        // Most replicas get no PINGs. Their counters need no comparison while they reply in time.
+        // Most replicas get no PINGs between polls. Their counters are not compared as long as they reply in time.
         let max_response = limits.node_response_seconds;
         let is_calm = self.silence.is_none() && self.new.is_empty() && response.as_secs_f64() <= max_response;
         if is_calm && !member.owns_slots() && snapshot.pings.sent == 0 {
@@ -122,7 +123,7 @@ impl Waits {
         let is_late = was_held_up && end.seconds_since(start) > max_response;
         if is_late && !self.is_query_measured(snapshot, silence) {
             self.add_late_query(start, end);
-            // The queries that never arrived are missing wake-ups, too. So the counters must explain the whole silence.
+            // The delay covers the whole silence, because the queries that never reached the server also lowered its number of wake-ups.
             let silent = silence.map_or(0.0, |silence| silence.last.seconds_since(silence.first));
             seconds = seconds.max(silent).max(waited.as_secs_f64()).max(max_response);
         }

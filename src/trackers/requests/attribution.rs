@@ -1,13 +1,13 @@
 //! Finds the failed requests among the errors of a node.
 //!
-//! INFO counts errors once by code and once by command, and does not link the two. So the errors that are no failed requests are
-//! taken out of both counts: redirects, errors of other commands than requests, and errors that applications expect. Where that
-//! is ambiguous, an error does not count.
+//! INFO counts errors once by error code and once by command, and does not link the two. Errors that are not failed requests are
+//! subtracted from both counts: redirects, errors of commands for logins, monitoring and administration, and errors that applications
+//! expect. If it is unclear whether an error is a failed request, it does not count.
 //!
-//! Libraries and monitoring tools try commands that a server may lack. So five unknown commands for each new connection do not
-//! count, plus two per second or for each `INFO`. On a node that runs scripts, the failures of a command count only if they are
-//! more than the scripts can explain with `redis.pcall`. A command is said to fail with a certain code only if the two counts
-//! match, or if there is only one code.
+//! Libraries and monitoring tools try commands that a server may lack. So some unknown commands are tolerated: five for each new
+//! connection, plus two per second or two for each `INFO`, whichever is more. On a node that runs scripts, the failures of a command
+//! count only beyond those that the scripts may have caught with `redis.pcall`. A command is said to fail with a certain code only if the
+//! two counts match, or if there is only one code.
 
 use std::collections::BTreeMap;
 
@@ -21,9 +21,9 @@ use rce_cluster::model::error_codes::{
     NOAUTH, NOPERM, NOSCRIPT, OTHER, PERMANENT_REFUSALS, REDIRECTS, REPORTED_ELSEWHERE,
 };
 
-/// `NOSCRIPT` errors that one loaded script explains.
+/// Number of `NOSCRIPT` errors that are expected for each `EVAL` or `SCRIPT LOAD`. Clients try `EVALSHA` first, and then load the script.
 const MISSES_PER_LOAD: f64 = 2.0;
-/// Errors that one script may handle with `redis.pcall`.
+/// The most errors that one call of a script is assumed to catch with `redis.pcall`.
 const HANDLED_PER_SCRIPT: f64 = 100.0;
 /// Share by which two counts may differ and still match.
 const TOLERANCE: f64 = 0.1;
@@ -109,7 +109,8 @@ pub(super) fn measure_requests(growth: &Growth<'_>, usual: &BTreeMap<CommandName
     RequestRates { seconds: growth.seconds, errors: errors.into_rates(growth.seconds), ..rates }
 }
 
-/// Without the counts by command, only the codes count that no script handles and no library ignores.
+/// Computes the rates for a node that has no counts by command. Only errors that show a refusal or a bad state of the server count as
+/// failed requests. Other errors are reported as unattributed, because a script may have caught them or a library may ignore them.
 fn measure_without_commands(growth: &Growth<'_>, wrong_logins: f64, errors: &mut Errors) -> RequestRates {
     errors.take(growth.own_refused_pings, &["MISCONF"]);
     errors.take(growth.own_denials, &[NOPERM]);
@@ -120,7 +121,7 @@ fn measure_without_commands(growth: &Growth<'_>, wrong_logins: f64, errors: &mut
     let doubtful: f64 = errors.0.iter().filter(|(code, _)| is_doubtful(code)).map(|(_, count)| count).sum();
     errors.0.retain(|code, _| !is_doubtful(code));
 
-    // A refused command is not counted as processed.
+    // Refusals are not subtracted here, because the server does not count a refused command as processed.
     let successful = (growth.estimated_requests - wrong_logins - expected - doubtful).max(0.0);
     RequestRates {
         successful: successful / growth.seconds,
@@ -151,7 +152,7 @@ struct Explained {
     /// `EXECABORT` errors: each follows the error of another command.
     aborted_transactions: f64,
     handled_by_scripts: f64,
-    /// Errors that any command may have got.
+    /// Errors that are not tied to a command, so each command may have got all of them.
     anywhere: f64,
 }
 
@@ -161,7 +162,7 @@ impl Attribution<'_> {
         let missing_scripts = errors.sum(&[NOSCRIPT]);
         let failed_scripts = self.sum_scripts(|calls| calls.failed) - missing_scripts;
         let possibly_in_scripts = self.count_errors_possibly_in_scripts();
-        // A script that fails by one of its commands is one error, and two failed calls.
+        // If a command inside a script makes the script fail, the server counts one error but two failed calls.
         let in_failed_scripts = (failed_scripts + self.growth.in_ignored_scripts)
             .clamp(0.0, possibly_in_scripts)
             .max(self.growth.in_ignored_scripts);
@@ -214,9 +215,10 @@ impl Attribution<'_> {
         }
     }
 
-    /// Counts the successful calls of a command that clients have sent, and not another node. On a replica, the calls of a replicated
-    /// command are taken to come from its primary. Such calls do not fail, so all successes count if the command has failed calls. While a
-    /// primary imports slots, clients are taken to write no more than before.
+    /// Counts the successful calls of a command that came from clients, and not from another node. On a replica, the calls of a write
+    /// command are assumed to come from its primary. But replicated calls never fail, so if the command has failed calls, all its
+    /// successes count. On a primary that imports slots, the calls are capped at their usual rate, because the rest are probably imported
+    /// writes.
     fn count_successes(&self, calls: &Calls<'_>, failed: f64) -> f64 {
         let all = (calls.executed - calls.failed).max(0.0);
         if !calls.name.is_replicated() || calls.failed > 0.0 {
@@ -255,8 +257,9 @@ impl Attribution<'_> {
         let rejected = self.sum_failing(CommandKind::Overhead, |calls| calls.rejected);
         errors.take(rejected - count_rejected_copies(self.growth), &CODES_OF_REJECTED_OVERHEAD);
 
-        // A command of this exporter that is denied after INFO and before INFO commandstats appears in the two counts at different
-        // times. So only as many denials count as requests were rejected. EXEC fails if a permission was removed after MULTI.
+        // `NOPERM` errors count only up to the number of rejected requests. A denied command of this exporter could otherwise look like a
+        // failed request: if it runs between INFO and INFO commandstats, the two counts show it in different polls. Failed calls of EXEC
+        // count, too, because EXEC fails if a permission was removed after MULTI.
         let requests = self.failing.iter().filter(|calls| calls.name.is_request());
         let rejected: f64 = requests.clone().map(|calls| calls.rejected).sum();
         let failed: f64 = requests.filter(|calls| &**calls.name == "exec").map(|calls| calls.failed).sum();
@@ -308,7 +311,7 @@ impl Attribution<'_> {
         let most = candidates.min(HANDLED_PER_SCRIPT * scripts).min(in_scripts);
         let handled =
             errors.take(most.min(errors.sum(&CODES_IN_SCRIPTS) - failed_scripts.max(0.0)), &CODES_IN_SCRIPTS);
-        // Scripts rarely try a forbidden command, so that must show in the counts.
+        // Scripts rarely try a forbidden command. So `NOPERM` errors count as handled only if there is about one for each script.
         let is_once_per_script = (errors.sum(&[NOPERM]) - scripts).abs() <= scripts * TOLERANCE;
         handled + if is_once_per_script { errors.take(most - handled, &[NOPERM]) } else { 0.0 }
     }

@@ -1,6 +1,5 @@
-//! What is usual for a node, learned while it serves its requests. Nothing is learned while it does not, so a fault never becomes normal by
-//! lasting. The usual load decides whether requests have fallen. The cost of a fault is computed from the rate just before the fault
-//! instead.
+//! The usual load of a node, against which a fall of its requests is judged. It is learned only while the node serves its requests, so a
+//! fault never becomes normal by lasting. The impact of a fault is not computed from it, but from `rate_before_fault`.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -12,31 +11,31 @@ use crate::statistics::lower_median;
 use rce_cluster::model::command_kinds::CommandName;
 use rce_cluster::model::time::MonotonicTime;
 
-/// Seconds after a node's first reply in which its errors may have begun before the exporter started.
+/// Errors that appear within this many seconds of a node's first reply may have begun before the exporter started.
 const LEARNING_SECONDS: f64 = 10.0;
-/// Seconds between two stored levels.
+/// Seconds between two stored samples of a node's load (see `Level`).
 const LEVEL_SECONDS: f64 = 30.0;
-/// Number of levels that are kept.
+/// The usual load is computed from at most this many samples, which cover five minutes.
 const MAX_LEVELS: usize = 10;
-/// Levels of this many seconds before the last measurement are doubtful: they may already contain the beginning of a fault.
+/// The usual load leaves out the samples that are younger than this many seconds, because they may contain the beginning of a fault.
 const DOUBTFUL_SECONDS: f64 = 45.0;
 /// Length of a period for which the lowest usual rate is stored, in seconds.
 const LOWEST_SECONDS: f64 = 600.0;
 /// Number of periods of `LOWEST_SECONDS` that are kept. The oldest began an hour ago.
 const MAX_LOWEST: usize = 7;
-/// Seconds without an error with an old code after which that code counts as new again.
+/// An error code that counts as old (see `OldCode`) counts as new again after this many seconds without such an error.
 const OLD_CODE_SECONDS: f64 = 86_400.0;
-/// Number of errors by which chance may exceed twice the rate of an old code.
+/// The errors with an old code may exceed twice their old rate by this many errors in one measurement, to allow for chance.
 const CHANCE_ERRORS: f64 = 5.0;
 /// Share of its calls that must succeed for a command to count as working.
 const WORKING_SHARE: f64 = 0.9;
 
-/// Number of commands about which facts are remembered.
+/// The most commands for which a usual rate or an old share of errors is remembered. It limits the memory use.
 pub(super) const MAX_COMMANDS: usize = 200;
-/// The fewest usual requests per second for which a fall means anything.
+/// A fall of the requests is judged only on a node that usually has at least this many requests per second.
 pub(super) const MIN_USUAL_REQUESTS: f64 = 2.0;
 
-/// The load of a node. All but `clients` are per second.
+/// One sample of the load of a node. All values except `clients` are per second.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Level {
     pub(super) successful: f64,
@@ -52,7 +51,7 @@ pub(super) struct Level {
     /// The successful requests of all other owners of slots.
     #[serde(default)]
     pub(super) elsewhere: f64,
-    /// The lookups of the slots. Only version 0.5.0 has measured them.
+    /// Calls of `CLUSTER SLOTS` and `CLUSTER SHARDS`. Only state files of version 0.5.0 have a value here.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) slot_lookups: Option<f64>,
 }
@@ -72,7 +71,7 @@ impl Level {
     }
 }
 
-/// An error code whose errors version 0.4.0 has found to be older than its first poll.
+/// The rate of an error code that already occurred before the exporter's first poll. Only state files of version 0.4.0 have these.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct OldCode {
     per_second: f64,
@@ -92,7 +91,7 @@ pub(super) struct Baseline {
     pub(super) commands: BTreeMap<CommandName, f32>,
     /// The old errors, by their code. Only state files of version 0.4.0 fill this map.
     old_errors: BTreeMap<Box<str>, OldCode>,
-    /// The lowest usual rate of successful requests since each of these times. Oldest first.
+    /// For each period of ten minutes, its start and the lowest usual rate of successful requests in it. Oldest first.
     #[serde(default)]
     lowest: VecDeque<(MonotonicTime, f64)>,
 }
@@ -102,7 +101,8 @@ impl Baseline {
         self.began_at.is_none_or(|began_at| now.seconds_since(began_at) <= LEARNING_SECONDS)
     }
 
-    /// Records a measurement, and returns whether it is one of the first.
+    /// Records a measurement, and updates which old error codes still occur. Returns whether the measurement is within the first
+    /// `LEARNING_SECONDS`.
     pub(super) fn add_measurement(&mut self, rates: &RequestRates, now: MonotonicTime) -> bool {
         let is_learning = self.is_learning(now);
         self.began_at.get_or_insert(now.minus(Duration::from_secs_f64(rates.seconds)));
@@ -140,7 +140,7 @@ impl Baseline {
             self.levels.clear();
         }
 
-        // Polls start slightly early or late.
+        // One second is subtracted, because polls start slightly early or late.
         if self.levels.back().is_some_and(|(at, _)| now.seconds_since(*at) < LEVEL_SECONDS - 1.0) {
             return;
         }
@@ -160,14 +160,15 @@ impl Baseline {
         for command in
             rates.commands.iter().filter(|it| it.successful > 0.0 && it.failed_share() <= 1.0 - WORKING_SHARE)
         {
-            // A name from a state file is replaced with the one that all nodes share.
+            // The entry is removed and inserted again, so that a name loaded from a state file is replaced with the copy that all nodes
+            // share.
             let was_known = commands.remove(&command.name).is_some();
             if was_known || commands.len() < MAX_COMMANDS {
                 commands.insert(command.name.clone(), command.successful as f32);
             }
         }
 
-        // A tree that is built in one piece has full nodes, and so takes less memory.
+        // The map is rebuilt to save memory: a B-tree that is built in one piece has full nodes.
         self.commands = commands.into_iter().collect();
     }
 
@@ -192,7 +193,7 @@ impl Baseline {
         self.list_certain_levels()?.map(|level| level.refused_logins).reduce(f64::max)
     }
 
-    /// All but the newest levels, in which a fault may have begun.
+    /// Lists the samples that are old enough not to contain the beginning of a fault. If none is that old, it lists the oldest one.
     fn list_certain_levels(&self) -> Option<impl Iterator<Item = &Level> + Clone> {
         let learned_at = self.learned_at?;
         let certain = self
@@ -221,7 +222,7 @@ impl Baseline {
         self.lowest.len() == MAX_LOWEST
     }
 
-    /// Forgets the load, which changes with the time of day.
+    /// Forgets the usual load. After a long absence of the exporter it is outdated, because the load changes with the time of day.
     pub(super) fn forget_levels(&mut self) {
         self.levels.clear();
         self.lowest.clear();

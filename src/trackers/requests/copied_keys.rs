@@ -1,7 +1,7 @@
 //! Removes the lookups of tools that copy keys, such as `repair save` and `repair restore`, from the requests.
 //!
-//! `DUMP` and `RESTORE` are no requests. The lookups next to them are commands that applications send, too. So each copied key
-//! explains one call of each lookup, and further calls count.
+//! `DUMP` and `RESTORE` never count as requests. But such a tool also sends lookups such as `PTTL` and `EXISTS`, which applications use,
+//! too. So one call of each lookup is subtracted for each copied key, and the remaining calls count as requests.
 
 use super::reading::Growth;
 

@@ -18,12 +18,13 @@ use rce_cluster::model::error_codes::WRONGPASS;
 use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::time::MonotonicTime;
 
-/// Requests are judged over 15 seconds, at least. Without errors, the counts by command are read only by slow polls.
+/// The window over which requests are judged: at least 15 seconds. It can be longer, because only slow polls read INFO commandstats while
+/// a node has no errors.
 const WINDOW: Window = Window { seconds: 15.0, spacing: 3.0 };
-/// The window for estimates from INFO alone. The load of the other shards must be known in every poll, and sooner than after
-/// [`WINDOW`].
+/// The window for estimates from plain INFO, without the counts by command. It is shorter than [`WINDOW`], because a change in the load
+/// of the other shards must show sooner, and in every poll.
 const SHORT_WINDOW: Window = Window { seconds: 8.0, spacing: 4.0 };
-/// Requests per second by which an estimate from INFO alone may be too low.
+/// An estimate from plain INFO may be too low by this many requests per second. A smaller difference does not count as a fall.
 const ESTIMATE_ERROR: f64 = 2.0;
 
 #[derive(Clone, Debug, Default)]
@@ -32,8 +33,8 @@ pub(super) struct Counters {
     readings: Readings<RequestReading>,
     /// The total of successful requests up to the last entry of `readings`.
     counted: f64,
-    /// The readings before a handover, and the successful requests per second at that time. They are kept until the next counts by
-    /// command.
+    /// The readings from before the node changed its role, and its successful requests per second at that time. They are kept until INFO
+    /// commandstats is read again, so that the requests during the change can be counted.
     before_handover: Option<(Readings<RequestReading>, f64)>,
     has_missed_poll: bool,
     /// The counters of INFO alone, which every reply has.
@@ -42,7 +43,7 @@ pub(super) struct Counters {
     poll_requests: PollRequests,
     /// The successful commands since the previous reply; `None` if this poll does not show them.
     pub(super) step: Option<Step>,
-    /// What the node has done since the previous reply, and in the last seconds; `None` without a reply now.
+    /// The node's rates of commands and redirects, first since its previous reply, then in the last seconds; `None` without a reply now.
     pub(super) activity: Option<[RedirectRates; 2]>,
     pub(super) redirects: RedirectTracker,
     pub(super) requests: NodeRequests,
@@ -98,8 +99,8 @@ impl Counters {
         self.activity = None;
     }
 
-    /// Estimates the successful requests per second. It is the lower of the last counts by command and of what INFO shows, because
-    /// INFO shows a fall at once.
+    /// Estimates the successful requests per second. The result is the lower of the rate from the last INFO commandstats and the estimate
+    /// from plain INFO, because plain INFO is read in every poll and so shows a fall at once.
     pub(super) fn estimate_load(&self) -> f64 {
         let measured = self.requests.recent.as_ref().map_or(0.0, |rates| rates.successful);
         let Some(((span, first), last)) = self.processed.since_first().zip(self.processed.last()) else {
@@ -123,7 +124,8 @@ impl Counters {
         self.requests.recent.as_ref().map_or(0.0, |rates| CommandRates::sum_scripts(&rates.commands).failed)
     }
 
-    /// Drops the readings with which a new one cannot be compared. What a new process counted while it loaded its data is left out.
+    /// Drops the earlier readings if the new one cannot be compared with them, for example after a change of the role. What a restarted
+    /// node counted while it loaded its data is left out.
     fn drop_outdated_readings(&mut self, snapshot: &NodeSnapshot, reading: &RequestReading) {
         let continuity = self.readings.follow(snapshot);
         let has_other_role = self
@@ -220,7 +222,8 @@ impl Counters {
         self.requests.latest = Some(Arc::new(RequestRates { commands: Vec::new(), ..latest }));
     }
 
-    /// Adds the latest failures to their total. While applications are locked out, each wrong login stands for a request.
+    /// Stores the judged `errors`, and adds the failures of the latest measurement to the totals. While applications are locked out, each
+    /// wrong login counts as one failed request.
     pub(super) fn count_failures(&mut self, errors: Option<RequestErrors>) {
         self.requests.errors = errors;
         let Some(latest) = self.requests.latest.clone() else { return };

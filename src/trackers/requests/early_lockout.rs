@@ -1,4 +1,5 @@
-//! Recognises a lockout that began before the exporter started, when no usual rate of requests is known.
+//! Recognises a lockout that began before the exporter started, so that no usual rate of requests is known. In a *lockout*, the server
+//! refuses the logins of applications, and their requests stop.
 //!
 //! The counters of a server since its start stand in for that rate. For example, a server has run for an hour, has refused 600
 //! logins, and refuses 5 per second now. So the refusals began about two minutes ago, and its successful requests belong to the
@@ -14,14 +15,15 @@ use super::facts::{COLLAPSED, RequestFall, RequestRates, divide};
 use super::reading::RequestReading;
 use rce_cluster::model::time::MonotonicTime;
 
-/// Refused logins before the start that cannot have been typed by hand.
+/// The fewest refused logins before the exporter's start that can be a lockout. Fewer may have been typed by hand.
 const MIN_REFUSED_LOGINS: f64 = 5.0;
-/// Seconds for which logins may have been refused before the start. Older refusals are taken for those of a forgotten client.
+/// The longest time, in seconds, for which the refusals may have gone on before the exporter started. Older refusals are assumed to come
+/// from a forgotten client.
 const MAX_AGE_SECONDS: f64 = 6.0 * 3600.0;
-/// Share of the server's uptime that the refusals may take. Refusals that have lasted longer are taken to have run next to the successful
-/// requests, and so are no lockout.
+/// If the refusals have gone on for more than this share of the server's uptime, they are not a lockout. They are then assumed to have
+/// happened while other clients were served.
 const MAX_UPTIME_SHARE: f64 = 0.75;
-/// Seconds without a sign of the lockout after which it is over. Clients wait between their attempts.
+/// A lockout is over after this many seconds without a sign of it. The time is long, because clients wait between their attempts.
 const MAX_QUIET_SECONDS: f64 = 120.0;
 
 /// What a server that had refused logins has counted up to its first reply to the exporter.

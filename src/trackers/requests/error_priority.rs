@@ -10,12 +10,12 @@ use super::facts::{COLLAPSED, CommandRates, ErrorLevel, Failure, divide};
 use super::node_rates::NodeRates;
 use rce_cluster::model::error_codes::NOAUTH;
 
-/// Errors in one measurement that cannot be chance, whatever their rate.
+/// The fewest errors in one measurement that count as frequent. Fewer may be chance, however high their rate is.
 const MIN_ERRORS: f64 = 5.0;
-/// Refused logins in one measurement that cannot be chance while the requests have collapsed. They are few, because libraries wait
-/// for seconds between their attempts.
+/// The fewest refused logins in one measurement that count as a rise. The number is low, because libraries wait for seconds between their
+/// attempts.
 const MIN_LOGINS: f64 = 2.0;
-/// Share of the usual clients below which connections were closed.
+/// If a node has at most this share of its usual connections, applications are assumed to have lost connections.
 const FEWER_CLIENTS: f64 = 0.75;
 
 impl NodeRates<'_> {
@@ -62,7 +62,8 @@ impl NodeRates<'_> {
         let new = &self.new_errors;
         let all = rates.sum_own_errors();
 
-        // A command such as SUBSCRIBE may have run only before the first poll.
+        // A command also counts as having worked if it has succeeded at any time since the server started. SUBSCRIBE, for example, may
+        // have run only before the first poll.
         let has_worked =
             |it: &&CommandRates| self.baseline.commands.contains_key(&*it.name) || it.has_ever_succeeded;
         let broken = self.find_failing_command(new.commands.iter().filter(has_worked));
@@ -103,9 +104,9 @@ impl NodeRates<'_> {
         Some(Failure::Command(failing.max_by(|a, b| a.failed.total_cmp(&b.failed))?.name.clone()))
     }
 
-    /// Rates how much applications suffer from refused logins. Refused logins alone may be those of a forgotten client. Applications
-    /// are locked out only if something is missing that was there before: their requests, their logins, their connections, or the
-    /// requests that now come without a login.
+    /// Rates how much applications suffer from refused logins. The refusals alone may come from a forgotten client. So applications count
+    /// as locked out only with a further sign: fewer successful requests, logins or connections than usual, or `NOAUTH` errors in place
+    /// of the missing requests.
     fn rate_logins(&self, is_lockout: bool) -> Option<ErrorLevel> {
         let rates = self.rates;
         let refused = self.rates.refused_logins();

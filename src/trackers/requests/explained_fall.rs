@@ -1,5 +1,5 @@
-//! Decides whether errors explain that fewer requests succeed than usual. At night, a worker that finds nothing to do gets most
-//! of the replies, and they are errors. But the requests have fallen because the visitors have left.
+//! Decides whether errors are the reason why fewer requests succeed than usual. They need not be. At night, for example, most replies may
+//! be errors for a worker that finds nothing to do, while the requests have fallen only because the visitors have left.
 //!
 //! Refusals and paused writes always explain a fall. Other errors must be new, and have one of these signs:
 //!
@@ -13,14 +13,14 @@ use super::facts::CommandRates;
 use super::node_rates::NodeRates;
 use super::rate_before_fault::has_changed;
 
-/// Missing requests that one error explains.
+/// One error is assumed to account for up to this many missing successful requests.
 const REQUESTS_PER_ERROR: f64 = 2.0;
-/// Missing reads from the network that one failed script explains: those of the requests that would have followed it.
+/// One failed script is assumed to account for up to this many missing network reads: those of the requests that would have followed it.
 const READS_PER_FAILED_SCRIPT: f64 = 3.0;
-/// Missing reads that one failed script explains if scripts fail on the other shards, too. No shard then shows whether the load would
-/// have fallen without errors.
+/// Replaces `READS_PER_FAILED_SCRIPT` if scripts fail on the other shards, too. It is higher, because then no healthy shard shows whether
+/// the load would have fallen without the errors.
 const READS_PER_SCRIPT_FAILING_EVERYWHERE: f64 = 10.0;
-/// Standard deviations by which chance may lower the calls of a command.
+/// The calls of a command must fall by more than this many standard deviations, so that chance is ruled out.
 const CHANCE_DEVIATIONS: f64 = 3.0;
 
 impl NodeRates<'_> {
@@ -38,7 +38,8 @@ impl NodeRates<'_> {
                 || self.do_clients_back_off())
     }
 
-    /// Whether the missing requests are those that fail now. The answer is no if a job has merely ended as the errors began.
+    /// Whether the requests that no longer succeed are the same ones that now fail. That is not so if a job merely ended as the errors
+    /// began.
     pub(super) fn are_failing_requests_missing(&self) -> bool {
         let Some(usual) = self.usual else { return false };
         self.are_errors_as_many_as_missing(usual)

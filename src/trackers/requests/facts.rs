@@ -10,12 +10,12 @@ use rce_cluster::model::command_kinds::CommandName;
 use rce_cluster::model::error_codes::{NOAUTH, NOSCRIPT, PERMANENT_REFUSALS, REPORTED_ELSEWHERE};
 use rce_cluster::model::time::MonotonicTime;
 
-/// Shortest time that shows the load of a node.
+/// The load of a node is reported only if it was measured for at least this many seconds.
 const MIN_LOAD_SECONDS: f64 = 3.0;
 
-/// Share of the usual requests below which they have collapsed.
+/// The requests of a node have *collapsed* if at most this share of its usual requests succeeds.
 pub(super) const COLLAPSED: f64 = 0.1;
-/// Usual requests per second of a shard whose stop is worth a note.
+/// A stop of a shard's requests is reported only if the shard usually has at least this many requests per second.
 pub(super) const MIN_STOPPED_REQUESTS: f64 = 10.0;
 
 /// What a node did per second within some time.
@@ -33,7 +33,8 @@ pub struct RequestRates {
     pub(crate) missing_functions: f64,
     /// The requests by command; empty if the node does not report them.
     pub commands: Vec<CommandRates>,
-    /// The most redirects that can have gone to commands which copy keys.
+    /// An upper limit of the redirects that answered `DUMP` or `RESTORE`. Those commands come from tools that copy keys, not from
+    /// applications.
     pub redirected_copies: f64,
     pub(crate) logins: f64,
     /// Logins with a wrong user or password, without those of this exporter.
@@ -59,7 +60,8 @@ pub struct CommandRates {
     pub(crate) successful: f64,
     /// The calls that have certainly failed with one of the [`RequestRates::own_errors`].
     pub failed: f64,
-    /// The calls that ran and returned an error, except for a missing script or function. Some may be no failed requests.
+    /// The calls that ran and returned an error, except for a missing script or function. Unlike `failed`, this includes errors that a
+    /// script has caught or that applications expect.
     pub(crate) failed_calls: f64,
     /// Whether any call has succeeded since the server started.
     pub(crate) has_ever_succeeded: bool,
@@ -83,7 +85,7 @@ impl CommandRates {
         divide(self.failed, self.failed + self.successful)
     }
 
-    /// All scripts and functions among some commands together.
+    /// Adds up the rates of those `commands` that run a script or a function, such as `EVALSHA` and `FCALL`.
     pub fn sum_scripts(commands: &[Self]) -> ScriptRates {
         let mut sum = ScriptRates::default();
         for script in commands.iter().filter(|command| command.name.is_script()) {
@@ -216,11 +218,11 @@ pub struct FailingRedirects {
     pub rate: f64,
     /// Seconds since the previous reply.
     pub seconds: f64,
-    /// The number of redirects before the previous reply. Only the first poll that counts the redirects as failures has it, and later
-    /// polls have 0.
+    /// The number of redirects from `since` up to the previous reply. It is set only in the first poll that counts the redirects as
+    /// failures, and is 0 afterwards, so that they are added to totals once.
     pub earlier: f64,
-    /// The number of further `MOVED` replies that may have failed. The requests on other nodes may be repetitions of them, or
-    /// unrelated requests.
+    /// The number of further `MOVED` replies that may or may not have failed. Other nodes ran as many requests, but it is unknown whether
+    /// those were the redirected requests or unrelated ones.
     pub doubtful: f64,
 }
 
@@ -241,14 +243,15 @@ pub struct NodeRequests {
     pub stop: Option<TrafficStop>,
     pub before_fault: Option<RateBeforeFault>,
     pub redirects: Option<FailingRedirects>,
-    /// The last poll before redirects that have not lasted long enough to be failures.
+    /// The last poll before a run of `MOVED` replies that clients may not be following, while that run is still too short to count as
+    /// failing.
     pub doubtful_redirects_since: Option<MonotonicTime>,
     /// Whether some clients wait for the node or do not reach it, so that its requests do not show what applications want.
     pub is_impaired: bool,
     /// Whether there is a sign that requests hang or do not arrive, so that missing requests count as failed. Slow replies are no
     /// such sign.
     pub loses_requests: bool,
-    /// Since when the recent rates have requests that the node refused because of its state, by the code of the error.
+    /// For each error code that shows a bad state of the server, such as `OOM`, since when the node has been refusing requests with it.
     pub refusing_since: Vec<(&'static str, MonotonicTime)>,
     /// Requests since the exporter started. Between two replies with counts by command, their growth is estimated.
     pub successful_total: f64,
@@ -258,7 +261,8 @@ pub struct NodeRequests {
 }
 
 impl NodeRequests {
-    /// Adds the codes that are new in the recent rates to `refusing_since`, and removes those that have left them.
+    /// Updates `refusing_since` from the recent rates. An error code with which the node has begun to refuse requests gets the time
+    /// `now`, and a code that has stopped occurring is removed.
     pub(super) fn follow_refusals(&mut self, now: MonotonicTime) {
         let earlier = std::mem::take(&mut self.refusing_since);
         for &(code, _) in self.recent.iter().flat_map(|rates| &rates.errors) {
@@ -274,7 +278,8 @@ impl NodeRequests {
         self.recent.as_ref().filter(|rates| rates.seconds >= MIN_LOAD_SECONDS).map(|rates| rates.total())
     }
 
-    /// The requests per second that get an error at these rates, without the errors that are too few for a finding.
+    /// Returns the failed requests per second in `rates`, plus the failing redirects. If the node has too few errors for a finding, only
+    /// the requests that it refused because of its state count as failed.
     pub fn measure_counted_failures(&self, rates: &RequestRates) -> f64 {
         let errors = if self.errors.is_some() { rates.failed() } else { rates.refused_by_state() };
         errors + self.redirects.map_or(0.0, |redirects| redirects.rate)
@@ -291,7 +296,8 @@ impl NodeRequests {
             && self.errors.as_ref().is_some_and(|errors| errors.failure == Failure::Logins)
     }
 
-    /// The wrong logins in these rates that stand for a failed request each: all of them while applications are locked out.
+    /// Returns the wrong logins per second in `rates` that count as failed requests: all of them while applications are locked out, else
+    /// none.
     pub fn count_failed_logins(&self, rates: &RequestRates) -> f64 {
         if self.is_locked_out() { rates.wrong_logins } else { 0.0 }
     }

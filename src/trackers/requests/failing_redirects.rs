@@ -1,4 +1,5 @@
-//! Finds the redirects that are failed requests. A client usually sends such a request again, and then succeeds. These do not:
+//! Finds the redirects that are failed requests. Usually a client sends a redirected request again, and then succeeds. Two kinds of
+//! redirects count as failures:
 //!
 //! - `MOVED` replies that exceed the requests which all other nodes ran. Their share alone proves nothing: a healthy `redis-cli -c`
 //!   that is started for each command gets a redirect for two requests in three.
@@ -15,7 +16,8 @@ use rce_cluster::model::error_codes::{MOVED, TRYAGAIN};
 use rce_cluster::model::migration::{MigrationMechanism, OpenMigration};
 use rce_cluster::model::time::MonotonicTime;
 
-/// Seconds for which the replies must go on, and for which a migration must have made no progress.
+/// Redirects count as failures only after they have gone on for this many seconds. A migration counts as idle after the same time without
+/// progress.
 const MIN_SECONDS: f64 = 60.0;
 /// Seconds without a redirect after which a streak of redirects has ended.
 const MAX_PAUSE: f64 = 12.0;
@@ -39,7 +41,7 @@ struct Streak {
     since: MonotonicTime,
     until: MonotonicTime,
     count: f64,
-    /// The redirects beyond `count` that were not reported yet. Clients may have followed them.
+    /// Further `MOVED` replies that clients may have followed, and that are therefore not in `count`. Each report resets this number.
     doubtful: f64,
     is_reported: bool,
 }
@@ -51,12 +53,12 @@ pub(super) struct RedirectTracker {
 }
 
 impl RedirectTracker {
-    /// Whether redirects go on that may turn out to be failures.
+    /// Whether the node has a streak of redirects that count as failures, or may come to count as failures.
     pub(super) fn is_watching(&self) -> bool {
         self.moved.is_some() || self.try_again.is_some()
     }
 
-    /// The last poll before `MOVED` replies that clients may not follow.
+    /// Returns the last poll before the present streak of `MOVED` replies, while that streak does not count as failing yet.
     pub(super) fn find_doubtful_since(&self) -> Option<MonotonicTime> {
         self.moved.filter(|streak| !streak.is_reported).map(|streak| streak.since)
     }
@@ -139,7 +141,8 @@ impl Streak {
     }
 }
 
-/// Whether no key of an open slot has moved for a minute. Keys of other databases are not counted, so such keys may have moved.
+/// Whether a migration with `CLUSTER SETSLOT` has moved no key for a minute. It is false if the source has keys in other databases,
+/// because those keys are not counted and may have moved.
 pub fn is_idle(migration: &OpenMigration, view: &ClusterView) -> bool {
     let source = migration.source.and_then(|id| view.member(id)?.snapshot_with_info());
     migration.mechanism == MigrationMechanism::SetSlot

@@ -1,8 +1,9 @@
-//! Finds out whether the successful requests of a node fell when a sign of trouble rose, such as errors or the time of replies.
+//! Finds out whether the successful requests of a node fell when a *sign* of trouble rose. A sign is a value such as the error rate or
+//! the response time.
 //!
-//! Each of the two proves little alone. Requests also fall when a job ends, errors may be expected, and slow replies may come
-//! from the exporter's own path. If both begin together, clients suffer. The sign is then not old, not usual, and not the
-//! exporter's own fault, for as long as the requests stay low.
+//! A fall or a sign alone proves little: requests also fall when a job ends, errors may be expected, and slow replies may come from the
+//! exporter's own network. But if both begin together, clients suffer. For as long as the requests then stay low, the sign is not excused
+//! as old, as usual, or as a problem of the exporter.
 
 use serde::{Deserialize, Serialize};
 
@@ -11,13 +12,16 @@ use super::facts::RequestFall;
 use super::rate_before_fault::has_changed;
 use rce_cluster::model::time::MonotonicTime;
 
-/// Seconds after a rise in which the requests must fall. A rate covers up to the last 45 seconds.
+/// A fall of the requests belongs to a rise of the sign only if it shows within this many seconds. It can take that long, because a rate
+/// covers up to the last 45 seconds.
 const MAX_DELAY_SECONDS: f64 = 60.0;
-/// Measurements that are compared in any case, for polls that are far apart.
+/// The requests are checked for a fall in at least this many measurements after a rise, even if slow polls make that take longer than
+/// `MAX_DELAY_SECONDS`.
 const MIN_COMPARISONS: u8 = 3;
-/// Factor by which a sign must grow within `MAX_DELAY_SECONDS` for its rise to go on, as it does in a rolling deployment.
+/// If a sign grows by this factor while the requests are still watched, the time for watching starts again. That covers a sign that rises
+/// in steps, as in a rolling deployment.
 const CONTINUED_RISE: f64 = 1.1;
-/// Factor by which a sign must grow later to count as a new rise.
+/// Once the time for watching has passed without a fall, the sign must grow by this factor to count as a new rise.
 const NEW_RISE: f64 = 2.0;
 
 /// The successful requests of a node in the last seconds.

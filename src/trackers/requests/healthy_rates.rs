@@ -1,4 +1,5 @@
-//! Keeps the rate before a fault of each shard together with its slots, which the fault may take away. Used for the impact of findings.
+//! Remembers the request rate and the slots of each shard from the last healthy poll. The impact of findings is computed from them,
+//! because during a fault a shard may have neither requests nor slots.
 
 use std::sync::Arc;
 

@@ -9,7 +9,7 @@ use super::facts::is_own_error;
 use super::reading::Growth;
 use rce_cluster::model::error_codes::{NOSCRIPT, PERMANENT_REFUSALS, REDIRECTS, WRONGPASS};
 
-/// Removes the errors of the `ignored` commands. Their refusals stay, and so do the errors about the state of the server.
+/// Removes the errors of the `ignored` commands. Errors that show a refusal or a bad state of the server still count for these commands.
 pub(super) fn remove_ignored_errors(growth: &mut Growth<'_>, ignored: &[String]) {
     if ignored.is_empty() {
         return;
@@ -17,7 +17,7 @@ pub(super) fn remove_ignored_errors(growth: &mut Growth<'_>, ignored: &[String])
     let unknown_commands = growth.count_tolerated_unknown_commands();
     let (Some(commands), Some(errors)) = (&mut growth.commands, &mut growth.errors) else { return };
 
-    // A script that fails by one of its commands is one error, and two failed calls.
+    // If a command inside a script makes the script fail, the server counts one error but two failed calls.
     let by_command: f64 = commands.iter().map(|calls| calls.failed + calls.rejected).sum();
     let counted_twice = by_command - errors.values().sum::<f64>();
     let refusals: f64 = errors.iter().filter(|(code, _)| !can_be_ignored(code)).map(|(_, count)| count).sum();
@@ -38,7 +38,8 @@ pub(super) fn remove_ignored_errors(growth: &mut Growth<'_>, ignored: &[String])
         removed += count;
     }
 
-    // If the other commands have failed often enough, the scripts may have failed by them.
+    // The ignored scripts have failed because of some command inside them. That is assumed to be an ignored command only if the other
+    // commands have too few failures to explain it.
     let in_scripts = counted_twice.clamp(0.0, failed_scripts);
     let in_listed = if failed_others < in_scripts { in_scripts } else { 0.0 };
     let mut found = 0.0;
@@ -50,7 +51,7 @@ pub(super) fn remove_ignored_errors(growth: &mut Growth<'_>, ignored: &[String])
         removed += count;
     }
 
-    // Each unknown command is one error and no call, so it hides a call that was counted twice.
+    // An unknown command counts as an error but not as a call, so each one lowers `counted_twice` by one. They are added back.
     let most = (counted_twice + unknown_commands).min(failed_scripts);
     growth.in_ignored_scripts = (most - found).clamp(0.0, failed_others);
     growth.min_direct_commands = (growth.min_direct_commands - removed).max(0.0);
@@ -66,7 +67,7 @@ fn remove_errors(calls: &mut Calls<'_>, kept_failed: f64, kept_rejected: f64) ->
     failed + rejected
 }
 
-/// Whether a request is listed, with or without its subcommand.
+/// Whether a command is a request and is in the `ignored` list, either by its full name (`xgroup|create`) or without its subcommand.
 fn is_ignored(calls: &Calls<'_>, ignored: &[String]) -> bool {
     let command = calls.name.split_once('|').map_or(&**calls.name, |(command, _)| command);
     calls.name.is_request()

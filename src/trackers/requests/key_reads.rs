@@ -1,7 +1,8 @@
-//! Removes the reads of watched keys from the requests. These reads use commands that applications send, too.
+//! Subtracts the exporter's reads of watched keys from the requests. They cannot be told apart by name, because applications send the
+//! same commands.
 //!
-//! The exporter knows its own reads. It sends one `ASKING` for each of them, so the calls of `ASKING` also show the reads of a second
-//! exporter. Further calls are those of applications.
+//! The exporter counts its own reads. It also sends one `ASKING` with each read, so any further calls of `ASKING` show how many reads a
+//! second exporter has sent. The remaining calls of the reading commands are those of applications.
 
 use std::collections::BTreeMap;
 

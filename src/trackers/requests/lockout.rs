@@ -7,9 +7,10 @@ use serde::{Deserialize, Serialize};
 use super::node_rates::NodeRates;
 use rce_cluster::model::time::MonotonicTime;
 
-/// Seconds by which the requests may collapse before the logins are refused. Each measurement covers the last 15 to 45 seconds.
+/// A collapse of the requests still belongs to the refused logins if it began up to this many seconds before them. The margin is needed,
+/// because each measurement covers the last 15 to 45 seconds.
 const MAX_EARLIER: f64 = 30.0;
-/// Seconds by which the requests may collapse after the logins were first refused.
+/// A collapse of the requests still belongs to the refused logins if it began up to this many seconds after them.
 const MAX_LATER: f64 = 45.0;
 
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]

@@ -7,7 +7,8 @@ use rce_cluster::model::check_limits::Limits;
 
 /// What the other nodes and the other trackers show about a node.
 pub(super) struct OutsideFacts {
-    /// The most refused logins per second that are usual on any node: a forgotten client follows failovers.
+    /// The highest usual rate of refused logins on any node, per second. It applies to all nodes, because a forgotten client with a wrong
+    /// password moves to another node in a failover.
     pub(super) refused_logins: f64,
     /// The successful requests per second of all other owners of slots.
     pub(super) elsewhere: f64,

@@ -1,10 +1,10 @@
-//! The errors that applications got before the exporter first saw the cluster, and probably expect.
+//! Recognises *old* errors: those that applications already got before the exporter first saw the cluster, and probably expect.
 //!
-//! The counters of a server since its start show which share of the calls of each command has failed. They do not show when, so
-//! errors are old only up to twice that share. Keys move between shards, so one share counts for all nodes: that of the whole cluster, or
-//! a higher one of a node with many errors.
+//! The counters of a server since its start show which share of the calls of each command has failed, but not when. So a command's errors
+//! count as old only up to twice that share. Keys move between shards, so the same share applies to all nodes. It is the share of the
+//! whole cluster, or that of a single node with many errors if that is higher.
 //!
-//! Errors are not old while they cost successful requests: see `fall`.
+//! Errors do not count as old if the successful requests fell when they rose: see `fall`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,13 +19,15 @@ use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::command_kinds::CommandName;
 use rce_cluster::model::time::MonotonicTime;
 
-/// Failed calls in the cluster from which their share counts. Fewer may have been typed by hand.
+/// A command gets an old share of errors only if it has failed at least this often in the whole cluster. Fewer calls may have been typed
+/// by hand.
 const MIN_FAILED_CALLS: f64 = 5.0;
-/// Failed calls from which the share of a single node counts.
+/// The share of failed calls on a single node is used only if the command has failed at least this often on that node.
 const MIN_FAILED_CALLS_OF_NODE: f64 = 20.0;
 /// A command counts as always failing if at least this share of its calls fails.
 const ALWAYS: f64 = 0.9;
-/// Standard deviations by which chance may raise the errors among few calls.
+/// Errors stay old if they exceed their expected number by at most this many standard deviations. That matters for commands with few
+/// calls.
 const CHANCE_DEVIATIONS: f64 = 4.0;
 /// Seconds without an old error after which that error counts as new again. The errors of a weekly job thus stay old.
 const MAX_ABSENT_SECONDS: f64 = 8.0 * 86_400.0;
@@ -45,7 +47,7 @@ pub(super) struct OldErrors {
     shares: BTreeMap<Box<str>, OldShare>,
 }
 
-/// What some nodes have counted since they started, by command.
+/// The calls and failures of each command since the servers started, added up over the nodes that this poll has read for the first time.
 #[derive(Default)]
 pub(super) struct Lifetimes(BTreeMap<Box<str>, Lifetime>);
 
@@ -109,12 +111,12 @@ impl OldErrors {
         self.unread = None;
     }
 
-    /// Whether a reading is the first one with counts by command from a node of the first poll.
+    /// Marks a node of the first poll as read, if `reading` has counts by command. Returns whether the node was unread until now.
     pub(super) fn take_unread(&mut self, id: NodeId, reading: &RequestReading) -> bool {
         reading.has_commands() && self.unread.as_mut().is_some_and(|unread| unread.remove(&id))
     }
 
-    /// Learns from all that some nodes have counted.
+    /// Stores the share of failed calls of each command in `lifetimes` as its old share. A known share is never lowered.
     pub(super) fn learn(&mut self, lifetimes: Lifetimes, now: MonotonicTime) {
         for (name, sum) in lifetimes.0.into_iter().filter(|(_, sum)| sum.failed >= MIN_FAILED_CALLS) {
             let known = self.shares.get(&name).map(|old| old.share);
@@ -153,8 +155,8 @@ impl OldErrors {
             }
         }
 
-        // The highest of three estimates counts, because each may be too low. Old failed calls may be no failed requests, and some
-        // errors belong to no certain command.
+        // The new errors are the highest of three estimates, because each may be too low. Subtracting the old calls removes too much if
+        // some of them were never failed requests. The sum by command misses the errors that cannot be tied to a command.
         let certain = commands.iter().map(|command| command.failed).sum();
         let sum = (all - old_calls).max(certain).max(rates.failed_with_known_cause()).min(all);
         NewErrors { sum, commands }

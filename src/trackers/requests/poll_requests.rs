@@ -1,5 +1,6 @@
-//! Estimates the successful commands of applications in each poll. Only the counts by command show them exactly, and a quiet node
-//! is asked for those once per slow poll. In between, they are all processed commands minus the others, at their usual rate.
+//! Estimates the successful commands of applications in each poll. Only INFO commandstats shows them exactly, and on a node without
+//! errors only slow polls read it. In the polls between, the estimate is all processed commands minus the usual rate of the commands that
+//! are not requests.
 
 use super::facts::RequestRates;
 use super::rate_before_fault::Step;
@@ -9,17 +10,18 @@ use super::rate_before_fault::Step;
 /// count.
 const MAX_JUMP: f64 = 20.0;
 
-/// Commands per second below which an estimate for an idle node is only a matter of timing.
+/// On a node that had no requests, an estimate below this many commands per second counts as 0, because it comes from timing alone.
 const MIN_NEW_RATE: f64 = 1.0;
 
 /// What the last counts by command have shown, per second.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct PollRequests {
-    /// The commands of applications. Lookups of the slots are left out, because any node answers them.
+    /// The successful commands of applications. `CLUSTER SLOTS` and `CLUSTER SHARDS` are left out, because any node answers them.
     known: Option<f64>,
-    /// The other commands, in the last two measurements.
+    /// The rate of the commands that are not requests, in each of the last two measurements.
     others: [f64; 2],
-    /// The exporter's own commands that the previous poll has subtracted before the node ran them, as a negative number.
+    /// A correction for the next poll, 0 or negative. It holds the exporter's own commands that were subtracted before the node had run
+    /// them.
     early: f64,
 }
 
@@ -54,7 +56,8 @@ impl PollRequests {
                 if known.is_none() || polls < 1.5 {
                     exact
                 } else {
-                    // A burst of other commands may lie in this poll or in an earlier one.
+                    // The exact rate covers several polls, so a burst of commands that are not requests may lie in this poll or in an
+                    // earlier one. The burst is subtracted from the estimate, but not below the exact rate.
                     let burst = (others - usual_others).max(0.0) * polls;
                     (estimate - burst).max(estimate.min(exact)).min(exact * polls)
                 }

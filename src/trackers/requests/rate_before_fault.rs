@@ -1,8 +1,9 @@
 //! The rate before a fault: what applications sent to a node in the last half minute without a sign of a fault. The impact, the
 //! traffic after a failover and the records of incidents all compare with it.
 //!
-//! The rate has a lower and an upper limit. The limits come from the rates of the two halves of that time, and from the rate of the last
-//! poll if chance does not explain its difference. A rate that was changing may have gone on to change as much again.
+//! The rate has a lower and an upper limit. They come from the rates in the two halves of that half minute, and from the rate of the last
+//! poll if it differs by more than chance. If the rate was changing, the limits are widened by as much again, because the change may have
+//! continued during the fault.
 
 use std::collections::VecDeque;
 
@@ -16,14 +17,14 @@ const HALF_SECONDS: f64 = 15.0;
 const MIN_SECONDS: f64 = 3.0;
 /// Seconds by which a gradual fault can precede its first sign. Clients are also taken to need this long to return after any fault.
 const DOUBTFUL_SECONDS: f64 = 10.0;
-/// Share by which a steady rate may go on to change.
+/// The lower and the upper limit of a rate are widened by this share, because even a steady load varies.
 const MARGIN: f64 = 0.05;
 /// Share by which two rates must differ for the load to have changed.
 const MIN_CHANGE: f64 = 0.2;
-/// Standard deviations by which chance may change a number of requests.
+/// Two rates must differ by more than this many standard deviations, so that chance is ruled out.
 const CHANCE_DEVIATIONS: f64 = 3.0;
 
-/// Successful commands of applications per second.
+/// The successful commands per second that applications sent to a node just before a fault, with a lower and an upper limit.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct RateBeforeFault {
     pub low: f64,
@@ -43,12 +44,12 @@ impl RateBeforeFault {
     }
 }
 
-/// How a fault shows.
+/// How soon after its start a fault shows in the polls.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Onset {
     /// The fault shows in the first poll after it has begun, as a missing reply does.
     Sudden,
-    /// The fault shows one or two polls later, as errors do, which need the counts by command.
+    /// The fault shows one or two polls after it has begun. Errors do, because they are judged only once INFO commandstats has been read.
     Gradual,
 }
 
@@ -58,7 +59,7 @@ pub(super) struct Step {
     pub(super) seconds: f32,
 }
 
-/// The last steps without a fault.
+/// The successful commands of a node in its most recent poll intervals (*steps*) without a fault.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct RecentRequests {
     /// Oldest first.
@@ -84,7 +85,8 @@ impl RecentRequests {
 
     pub(super) fn add_step(&mut self, step: Step, request_share: f64, now: MonotonicTime) {
         let seconds = f64::from(step.seconds);
-        // The step has begun a poll earlier, and polls start slightly early or late.
+        // Steps that began within `DOUBTFUL_SECONDS` after a fault are skipped, because clients are still returning. One second is
+        // subtracted, because polls start slightly early or late.
         if self.fault_at.is_some_and(|at| now.seconds_since(at) - seconds < DOUBTFUL_SECONDS - 1.0) {
             return;
         }

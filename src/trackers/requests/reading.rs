@@ -16,15 +16,15 @@ use rce_cluster::model::node_snapshot::command_counts::CommandCounts;
 use rce_cluster::model::node_snapshot::error_counts::ErrorCounts;
 use rce_cluster::model::watched_keys::OwnReads;
 
-/// The code under which errors are counted whose own codes the configuration ignores.
+/// The error code that stands in for all codes in `ignored_error_codes`.
 pub(super) const IGNORED: &str = "ignored";
 
 /// Commands that a library sends on each new connection, although the server may lack them: `HELLO`, `CLIENT SETINFO` and others.
 const GREETINGS_PER_CONNECTION: f64 = 5.0;
-/// Commands per second that the server lacks, and that monitoring tools may send over open connections.
+/// Unknown commands per second that are tolerated, because monitoring tools may send them over their open connections.
 const UNKNOWN_COMMANDS_OF_TOOLS: f64 = 2.0;
-/// Commands that the server lacks, and that monitoring tools may send for each INFO. Many calls of INFO show that there are many
-/// monitoring tools.
+/// Unknown commands that are tolerated for each call of INFO. Many calls of INFO mean many monitoring tools, and each may try commands
+/// that the server lacks.
 const UNKNOWN_COMMANDS_PER_INFO: f64 = 2.0;
 
 /// The least number of `REPLCONF` that a replica sends with each login.
@@ -33,7 +33,7 @@ const MIN_REPLCONFS_PER_LOGIN: f64 = 2.0;
 /// Bytes in a full TCP segment. A server may need a separate read for each segment.
 const SEGMENT_BYTES: f64 = 1400.0;
 
-/// The counters in one reply that show how many requests ran, as far as INFO alone does.
+/// The counters of plain INFO, without commandstats, from which the number of requests is estimated.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Processed {
     pub(super) is_primary: bool,
@@ -59,7 +59,7 @@ pub(super) struct RequestReading {
     exporter_denials: u64,
     own_reads: Option<OwnReads>,
     refuses_pings: bool,
-    /// Whether the node has no function library, or fewer than a primary.
+    /// Whether the node has no function library, or fewer libraries than some primary of the cluster.
     lacks_functions: bool,
     own_unknown_commands: usize,
     own_denied_commands: usize,
@@ -80,15 +80,15 @@ pub(super) struct Growth<'a> {
     pub(super) estimated_requests: f64,
     /// The commands of this exporter that came in pipelines.
     pub(super) own_commands: f64,
-    /// The most PINGs that this exporter can have had refused.
+    /// An upper limit of the number of this exporter's PINGs that the node has refused.
     pub(super) own_refused_pings: f64,
     /// Commands that the server lacks, and that this exporter has sent after the earlier INFO.
     own_unknown_commands: f64,
-    /// The most commands that this exporter can have had denied.
+    /// An upper limit of the number of this exporter's commands that the node has denied.
     pub(super) own_denials: f64,
     pub(super) exporter_failed_logins: f64,
     pub(super) lacks_functions: bool,
-    /// Failed calls of other commands that may have been those of ignored scripts.
+    /// Failed calls that may have happened inside the scripts whose errors are ignored (`ignored_error_commands`).
     pub(super) in_ignored_scripts: f64,
     connections: f64,
     pub(super) reads: f64,
@@ -97,7 +97,8 @@ pub(super) struct Growth<'a> {
 }
 
 impl Growth<'_> {
-    /// The most commands that the server lacks, and that libraries and tools may have sent.
+    /// Returns how many unknown commands do not count as failed requests, because client libraries and monitoring tools may have sent
+    /// them.
     pub(super) fn count_tolerated_unknown_commands(&self) -> f64 {
         let info = self.commands.iter().flatten().find(|calls| &**calls.name == "info");
         let of_tools = (UNKNOWN_COMMANDS_OF_TOOLS * self.seconds)
@@ -117,7 +118,8 @@ impl Growth<'_> {
 }
 
 impl Processed {
-    /// The commands of others than this exporter and the replicas since an earlier reply. On a replica, the keys that were read.
+    /// Estimates the requests since an earlier reply. On a primary, these are all commands except those of this exporter and of the
+    /// replicas. On a replica, which also counts replicated writes as commands, they are the key lookups.
     pub(super) fn estimate_requests_since(self, earlier: Self, span: Span) -> f64 {
         self.balance_requests_since(earlier, span).max(0.0)
     }
@@ -132,7 +134,8 @@ impl Processed {
         commands - self.count_own_commands_since(earlier) - of_replicas
     }
 
-    /// What the node has done per second since an earlier reply. `others` is its usual rate of commands that are no requests.
+    /// Computes the node's rates of handled commands and of redirects since an earlier reply. `others` is its usual rate of commands that
+    /// are not requests.
     pub(super) fn measure_activity_since(self, earlier: Self, span: Span, others: f64) -> RedirectRates {
         let pings_of_pair = self.count_own_pings_since(earlier).min(others * span.seconds);
         let rate = |now, before| divide(span.count(now, before) as f64, span.seconds);
@@ -247,7 +250,8 @@ impl RequestReading {
             own_commands: own_commands - self.processed.count_own_pings_since(earlier.processed),
             own_refused_pings: if self.refuses_pings { own_commands.max(1.0) } else { 0.0 },
             own_unknown_commands: earlier.own_unknown_commands as f64,
-            // The commands that followed the earlier INFO in its pipeline are not in its counts.
+            // The denied commands of the earlier poll are added, because those that followed INFO in its pipeline were not yet in that
+            // reply.
             own_denials: count_growth(self.exporter_denials, earlier.exporter_denials) as f64
                 + earlier.own_denied_commands as f64,
             exporter_failed_logins: count_growth(self.exporter_failed_logins, earlier.exporter_failed_logins)
@@ -261,7 +265,8 @@ impl RequestReading {
     }
 }
 
-/// Counts the new errors by the code that may be shown; `None` if the node does not count them.
+/// Counts the errors between two replies by their code, after mapping each code to one that may be published. Returns `None` if the node
+/// does not count errors by code, or its counts are incomplete.
 fn count_errors(
     now: &ErrorCounts,
     before: &ErrorCounts,

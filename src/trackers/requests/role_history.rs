@@ -16,9 +16,9 @@ use rce_cluster::model::check_limits::Limits;
 use rce_cluster::model::cluster_view::Member;
 use rce_cluster::model::time::MonotonicTime;
 
-/// Share of the requests before a stop at which they are back.
+/// A stop of the requests has ended when this share of the earlier rate is back.
 const RETURNED: f64 = 0.3;
-/// Seconds after which a stop is the new normal.
+/// A stop of the requests is reported for at most this many seconds. After that, the low rate counts as normal.
 const MAX_STOP_SECONDS: f64 = 3600.0;
 /// Old errors count as new again if at most this share of the successful requests is left after they rose.
 const LEFT_NEXT_TO_ERRORS: f64 = 0.8;
@@ -41,7 +41,7 @@ pub(super) struct RoleHistory {
 }
 
 impl RoleHistory {
-    /// Whether the node has errors that were seen to begin.
+    /// Whether the node has errors whose beginning the exporter has seen, so that they cannot be older than its first poll.
     pub(super) fn has_seen_errors_begin(&self) -> bool {
         self.trouble_since.is_some_and(|(_, was_seen)| was_seen)
     }
@@ -104,7 +104,8 @@ impl RoleHistory {
         Some(RequestErrors { level, failure, since: was_seen.then_some(since), fall_before_start })
     }
 
-    /// Counts old errors as new ones of the `node` if its successful requests fell as they rose. Returns the updated watch.
+    /// Treats errors that count as old as new errors of the `node`, if they have risen and its successful requests fell at the same time.
+    /// Returns the new value for `old_error_rise`.
     fn recount_old_errors(&self, node: &mut NodeRates<'_>, now: MonotonicTime) -> FallWatch {
         let Some(usual) = node.usual else { return FallWatch::default() };
         let errors = node.level.errors;

@@ -1,7 +1,7 @@
 //! Measures the requests of applications on each node, and how many of them fail. Reported by `commands_refused`,
 //! `requests_failing` and `client_errors`.
 //!
-//! What is usual belongs to the role in a shard: after a failover, the new primary is compared with the previous one.
+//! The usual rates are stored by role in a shard, not by node. So after a failover, the new primary is compared with the previous one.
 //!
 //! Shares are measured over the last 15 to 45 seconds. The usual rate, by which a fall is judged, is the median of the last
 //! five minutes of normal work.
@@ -26,13 +26,13 @@ use rce_cluster::model::cluster_view::{ClusterView, Member, ServiceSigns};
 use rce_cluster::model::event_log::{NodeChange, TopologyChange};
 use rce_cluster::model::time::MonotonicTime;
 
-/// Seconds for which the other shards keep their rates from before the fault of one shard. Their clients may be waiting for that
-/// shard.
+/// While one shard blocks its clients or refuses their logins, the other shards keep their rates from before that fault, for at most this
+/// many seconds. Their present rates may be too low, because their clients may be waiting for the faulty shard.
 const MAX_WAITING_SECONDS: f64 = 600.0;
 
 /// What other trackers show about the members.
 pub(crate) struct Conditions<'a> {
-    /// By index of the member.
+    /// The signs of whether each member serves its clients, in the order of the view's members.
     pub(crate) signs: &'a [ServiceSigns],
     /// The owners whose requests hang or do not arrive.
     pub(crate) losing: BTreeSet<NodeId>,
@@ -142,7 +142,8 @@ impl RequestTracker {
     }
 
     fn find_failing_redirects(&mut self, view: &ClusterView, conditions: &Conditions<'_>, limits: &Limits) {
-        // A redirect to an owner that does not reply cannot be followed up.
+        // `MOVED` replies are judged only if all owners have replied. Otherwise the redirected requests may have succeeded on a silent
+        // owner.
         let is_complete =
             view.owners().all(|owner| self.counters.get(&owner.id).is_some_and(|it| it.activity.is_some()));
         let mut handled_in_step = 0.0;
@@ -238,7 +239,7 @@ impl RequestTracker {
         replied
     }
 
-    /// Lets both primaries of a failover exchange what is usual for them.
+    /// Swaps the histories of the old and the new primary of each failover, so that the usual rates stay with the role.
     fn follow_failovers(&mut self, changes: &[NodeChange]) {
         for change in changes {
             let TopologyChange::Failover { before_id, .. } = &change.change else { continue };
@@ -248,7 +249,8 @@ impl RequestTracker {
         }
     }
 
-    /// Forgets the load before a long absence of the exporter. Errors that began in the absence can become old.
+    /// Forgets the usual load after a long absence of the exporter. The old errors are learned again, so errors that began during the
+    /// absence can count as old.
     pub(crate) fn forget_levels(&mut self) {
         self.old_errors.read_again();
         for role in self.roles.values_mut() {
@@ -259,7 +261,7 @@ impl RequestTracker {
     }
 }
 
-/// How the fault of a node shows; `None` if its requests are what applications want.
+/// Returns whether a node has a sudden or a gradual fault. Returns `None` if it has no fault, so that its requests show the real demand.
 fn find_onset(
     member: &Member,
     signs: &ServiceSigns,

@@ -15,7 +15,8 @@ pub(super) fn count_whole_requests(growth: &Growth<'_>, successful: f64) -> f64 
     };
     let transactions = sum(|calls| &**calls.name == "exec");
     let compounds = sum(|calls| calls.name.is_script()) + transactions;
-    // A read from the network brings at least one command. MULTI and EXEC may have reads of their own.
+    // A second lower limit comes from the network reads, because each read brings at least one command from a client. The reads that may
+    // have brought other commands, failed commands, MULTI or EXEC are subtracted.
     let other_commands = (sum(|calls| !calls.name.is_request()) - growth.own_commands).max(0.0);
     let errors: f64 = growth.errors.iter().flatten().map(|(_, count)| count).sum();
     let by_reads = growth.min_direct_commands - other_commands - errors - 2.0 * transactions;

@@ -1,8 +1,9 @@
 //! Detects paused writes on servers that do not report them. Reported by `commands_refused`, and counted as gaps in service.
 //!
-//! INFO only raises a suspicion: a pause blocks clients without a timeout, and so does `BLPOP key 0`. CLIENT LIST tells them apart.
-//! It is read just after a poll that shows more such clients than workers explain, and its result is part of the next poll.
-//! Clients that time out are not blocked all the time. So it is also read after a new CLIENT PAUSE, and throughout a pause.
+//! INFO cannot prove a pause. A pause blocks clients without a timeout, but so does a *worker*: a client that waits in a command such as
+//! `BLPOP key 0`. CLIENT LIST (the *list*) tells them apart. It is read just after a poll that shows more blocked clients than the usual
+//! workers, and its result is used in the next poll. It is also read after a new CLIENT PAUSE, and throughout a pause, because clients
+//! that time out are not blocked all the time.
 //!
 //! Writes are paused if a client is blocked in a command that normally never blocks, such as `SET`, and nothing is written in the
 //! next 250 ms. A client with a short timeout gives up and tries again, so the exporter waits up to 3 s for the next blocked
@@ -23,7 +24,7 @@ use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::time::MonotonicTime;
 use rce_cluster::parse::blocked_clients::{BlockedClients, ListFailure};
 
-/// How long a number of workers counts as usual.
+/// For how long the number of workers that CLIENT LIST has shown counts as usual, and so explains that many blocked clients.
 const USUAL_TIME: Duration = Duration::from_secs(600);
 
 /// Shortest time between two lists of a node that has no more blocked clients than usual, or whose last list failed.
@@ -88,10 +89,10 @@ struct OwnerState {
     readings: Readings<PauseReading>,
     /// The list of blocked clients that was read since the last poll.
     new_list: Option<Result<BlockedClients, ListFailure>>,
-    /// The poll before the last list that showed no pause. Its `blocked` has only the clients that this list explained.
+    /// The reading just before the last CLIENT LIST that showed no pause. Its `blocked` is lowered to the workers that this list showed.
     healthy_list: Option<PauseReading>,
     lists_in_a_row: u32,
-    /// The most blocked clients that a list without a pause has explained lately, and when.
+    /// The usual number of workers, and when it was seen: the highest number in a recent CLIENT LIST that showed no pause.
     usual: Option<(u64, MonotonicTime)>,
     /// Blocked clients in the last poll that showed new writes.
     blocked_while_writing: u64,
@@ -195,7 +196,8 @@ impl OwnerState {
             return;
         }
 
-        // A client that is missing in the list may have timed out in a pause.
+        // Only the blocked clients that the list shows count as workers, because a client that has gone since INFO may have timed out in
+        // a pause.
         let blocked =
             if in_a_row < MAX_LISTS_IN_A_ROW { before.blocked.min(clients.waiting) } else { before.blocked };
         self.healthy_list = Some(PauseReading { blocked, ..before });
@@ -220,7 +222,8 @@ impl OwnerState {
             // Writes were made since the last poll. So the pause goes on only if the clients show that a further pause has begun.
             was_listed && has_more_clients && now.blocked > self.count_usual()
         } else if self.failure.is_some() && has_more_clients {
-            // The clients that pile up can make the list too long, or leave no connection for it.
+            // The pause goes on although CLIENT LIST has failed. The clients that pile up in a pause can make the list too long, or use
+            // up the connection that the exporter needs.
             true
         } else {
             now.at.duration_since(pause.seen_at) <= RECONNECT_TIME || (was_listed && has_more_clients)
@@ -256,7 +259,8 @@ impl OwnerState {
     }
 
     fn has_unexplained_clients(&self, now: PauseReading, has_stopped: bool) -> bool {
-        // Paused clients may have taken the place of workers. On an idle node, nothing has changed since the last list.
+        // Even with the usual number of blocked clients, a new list is needed when writes stop, because paused clients may have replaced
+        // the workers. An idle node needs none, because nothing has changed since its last list.
         let is_outdated = self.healthy_list.is_none_or(|listed| {
             (now.blocked > listed.blocked || now.changes != listed.changes)
                 && now.at.duration_since(listed.at) >= LIST_INTERVAL

@@ -8,30 +8,31 @@ use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::time::MonotonicTime;
 use rce_cluster::shard::{DELETING_COMMANDS, MIN_LOST_KEYS, is_most_lost};
 
-/// The keys of a node at its last reply.
+/// The numbers of keys of a node at its last reply, for the comparison with its next reply.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Dataset {
     process: Option<Process>,
     has_aof: bool,
     keys: u64,
     keys_without_ttl: u64,
-    /// The poll in which most keys of a primary were gone. It is cleared by the next reading of INFO commandstats, which shows
-    /// whether a flush was the cause.
+    /// The poll that first showed a primary without most of its keys. The next reading of INFO commandstats clears this field, because
+    /// that reading shows whether a flush was the cause.
     pub(super) unexplained_fall_at: Option<MonotonicTime>,
 }
 
-/// The first reply of a new process.
+/// What the first reply after a restart shows about the keys of a node.
 pub(super) struct Start {
     /// Whether the new process has loaded an AOF with all writes of the previous process.
     pub(super) has_all_keys: bool,
     /// Whether the previous process had no keys to lose.
     pub(super) was_empty: bool,
-    /// A fall in the keys of the previous process, whose commands can no longer be read.
+    /// When the previous process lost most of its keys, if it ended before INFO commandstats could show the cause.
     pub(super) unexplained_fall_at: Option<MonotonicTime>,
 }
 
 impl Dataset {
-    /// Adds a poll, and returns the start that it is the first to show. A node that is loading has only a part of its keys.
+    /// Adds a poll, and returns a `Start` if this poll is the first to show a restart. A node that is loading is skipped, because it has
+    /// only a part of its keys.
     pub(super) fn update(&mut self, member: &Member, now: MonotonicTime) -> Option<Start> {
         if member.is_loading() {
             return None;

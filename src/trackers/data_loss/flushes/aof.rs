@@ -1,4 +1,5 @@
-//! Since when the AOF of each node has all commands. A rewrite replaces the commands by the keys that the node has when the rewrite begins.
+//! Tracks when the AOF of each node was last rewritten. An AOF has the individual commands only from that time on, because a rewrite
+//! replaces all earlier commands with the keys that the node has at its start.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +16,7 @@ pub(super) struct AofState {
     sizes: Option<(u64, u64)>,
     /// The first poll that showed the rewrite which is running.
     rewriting_since: Option<MonotonicTime>,
-    /// The first poll that showed the last finished rewrite.
+    /// When the present AOF begins: the first poll that showed the rewrite which created it. `None` if no poll has seen a rewrite end.
     pub(super) begun_at: Option<MonotonicTime>,
 }
 
@@ -24,7 +25,7 @@ pub(super) fn update(states: &mut BTreeMap<NodeId, AofState>, node: Node<'_>, no
     let state =
         states.entry(node.member.id).or_insert(AofState { sizes, rewriting_since: None, begun_at: None });
     let is_replaced = match (state.sizes, sizes) {
-        // A restart sets the size of the base to that of all files.
+        // A new base size alone proves no rewrite, because a restart sets the base size to the total size of all files.
         (Some((old_base, old_total)), Some((base, total))) => {
             total < old_total || (base != old_base && base < old_total)
         }

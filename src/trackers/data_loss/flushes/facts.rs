@@ -17,7 +17,7 @@ pub struct Flush {
     pub command: FlushCommand,
     /// The keys that the flush removed, as counted by the last poll before the flush.
     pub keys: u64,
-    /// Whether the flush emptied an owner of slots that is no cache.
+    /// Whether the flush emptied a primary that owns slots and is not used as a cache.
     pub is_loss: bool,
     /// The flush happened after the poll at this time.
     pub held_until: MonotonicTime,
@@ -34,6 +34,6 @@ pub struct Flush {
 pub struct Flushes {
     /// The flushes, oldest first. A flush is left out if a later flush of its shard removed as many keys.
     pub recent: Vec<Flush>,
-    /// The poll that showed the beginning of a node's present AOF; missing if that is older than the polls.
+    /// For each node, the poll that showed the start of its last AOF rewrite. A node is missing if the exporter has seen no rewrite.
     pub aof_begun_at: BTreeMap<NodeId, MonotonicTime>,
 }

@@ -16,17 +16,17 @@ use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::time::MonotonicTime;
 use rce_cluster::shard::{MIN_LOST_KEYS, is_cache, is_loss, is_most_lost};
 
-/// A fall in the number of keys counts only from the number of keys divided by this value. For example, of 5000 keys at least 500 must be
-/// gone. A smaller fall is taken for everyday expiry and deletion.
+/// A fall in the number of keys can be a flush only if at least one in this many keys is gone: for example, 500 of 5000. A smaller fall
+/// is taken for everyday expiry and deletion.
 const SMALLEST_FALL: u64 = 10;
 
-/// Longest time between two polls in which clients would hardly delete most keys one by one.
+/// If two polls are further apart than this, a loss of most keys suggests no flush, because clients had time to delete them one by one.
 const SHORT_TIME: Duration = Duration::from_secs(120);
 
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 struct Keys {
     all: u64,
-    /// The keys that are no cache, and that do not expire soon.
+    /// The keys whose loss would matter: they are not part of a cache, and do not expire soon.
     lasting: u64,
 }
 
@@ -37,7 +37,7 @@ fn add_up<'a>(databases: impl Iterator<Item = &'a (u32, Keys)>) -> Keys {
     })
 }
 
-/// What one poll shows of a node.
+/// The numbers of keys of a node in one poll, with its role and its slots.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct KeyspaceReading {
     at: MonotonicTime,
@@ -100,7 +100,7 @@ pub(super) struct Removal {
     in_flushed_databases: Keys,
     /// By how much the number of keys fell; 0 for a small fall.
     fall: u64,
-    /// Whether the node served slots and was no cache.
+    /// Whether the node had the data of a shard, as a primary or as a replica, and was not used as a cache.
     is_store: bool,
     /// Whether most keys are gone, and neither expiry, eviction nor moved slots explain that.
     pub(super) is_unexplained: bool,
@@ -136,7 +136,8 @@ impl Removal {
         earlier.filter(|earlier| rank(earlier) > rank(&self)).unwrap_or(self)
     }
 
-    /// The keys that a command has removed in this step, and whether that emptied a primary that is no cache.
+    /// Returns how many keys the flush `command` has removed if it ran in this step, and whether that is a loss of data. It is a loss if
+    /// it emptied a node that is not a cache.
     pub(super) fn count_keys(&self, command: FlushCommand) -> (u64, bool) {
         let removed = if command == FlushCommand::FlushAll { self.keys } else { self.in_flushed_databases };
         let is_emptied = is_most_lost(self.keys.all, self.keys.all.saturating_sub(removed.all));

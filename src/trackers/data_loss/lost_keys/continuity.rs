@@ -1,5 +1,5 @@
-//! Whether the new holder of a shard has all writes up to the last reply of the old one. If it has fewer keys then, clients have
-//! deleted them after that reply. For example, workers empty a queue just before a restart.
+//! Decides whether a restarted or promoted node has all writes up to the last reply of the previous process. If so, missing keys are not
+//! a loss, because clients have deleted them after that reply. For example, workers empty a queue just before a restart.
 
 use serde::{Deserialize, Serialize};
 
@@ -34,8 +34,8 @@ impl LastReply {
 
     /// Whether a restarted owner has loaded a file with all writes up to its last reply, at which it had this `position`.
     ///
-    /// An AOF has no offset, but each deletion makes it longer. A shorter AOF was cut, replaced or rewritten, and a poll cannot tell
-    /// which.
+    /// An AOF has no replication offset, so its size is compared. It must have grown, because each deletion by a client makes it longer.
+    /// A shorter AOF proves nothing: it may have been truncated, replaced or rewritten.
     pub(super) fn is_in_files_of(&self, restarted: &Member, position: Option<&Position>) -> bool {
         if let (Some(before), Some(now)) = (self.aof_bytes, read_aof_size(restarted)) {
             return now > before && count_keys_at_start(restarted) != Some(0);

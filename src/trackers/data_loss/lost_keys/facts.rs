@@ -20,13 +20,13 @@ pub struct KeyHistory {
     pub loss: Option<KeyLoss>,
 }
 
-/// A node lost more than half of its keys between two polls. Its dataset was replaced or emptied, or slots were moved
-/// away at once: only the slot owners show which.
+/// A node lost more than half of its keys between two polls. Either its dataset was replaced or emptied, or many of its slots were moved
+/// away at once. This type does not tell the two cases apart.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KeyLoss {
     /// Number of keys before.
     pub keys_before: u64,
-    /// Time of the first poll with fewer keys.
+    /// Time of the poll that showed the fall. If the keys fell by more than half in several polls in a row, it is the last of these.
     pub seen_at: MonotonicTime,
 }
 
@@ -37,7 +37,7 @@ impl KeyLoss {
     }
 }
 
-/// The process that owns some slots has changed, and most keys are gone.
+/// A loss of keys in a restart or a failover: the process that serves the slots now lacks most of the keys that the previous one had.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DataLoss {
     /// Number of keys before, without those of a cache and those that would have expired.
@@ -48,8 +48,8 @@ pub struct DataLoss {
     pub seen_at: MonotonicTime,
     /// How the keys were lost.
     pub cause: LossCause,
-    /// Whether the missing keys may be a cache. That is so if they count as a loss only together with the keys that the server was allowed
-    /// to evict, although it did not need to evict any.
+    /// Whether the missing keys may be a cache. That is so if too few are missing for a loss once the keys that `maxmemory-policy` allows
+    /// to evict are left out. The server did not need to evict any, so it is unknown whether they are meant as a cache.
     #[doc(hidden)]
     #[serde(default)]
     pub may_be_cache: bool,
@@ -65,7 +65,7 @@ pub enum LossCause {
     Failover(NodeId),
 }
 
-/// Slots have gone to other shards, and most of their keys have not.
+/// A loss of keys in a move of slots: the slots now belong to other shards, but most of their keys have not arrived there.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MovedLoss {
     /// The slots that have moved.

@@ -1,8 +1,9 @@
 //! Compares the keys of slots before and after they go to another shard, whatever moved them.
 //!
-//! Before: the last key count, lowered by what the owner has lost since. After: a new count, once the slots have stayed
-//! where they are for two polls. Without counts, only moves of all slots of a node are judged, by the totals of the nodes.
-//! Slots of an owner that is down need no new count, unless a migration may have taken their keys.
+//! The number before the move comes from the last key count, lowered by the keys that the owner has lost since. The number after the move
+//! comes from a new key count, once no further slots have moved for two polls. Without key counts, a move is judged only if a node has
+//! given away all of its slots, and the nodes' total keys are compared. If the old owner is down, no key can have moved, so no new count
+//! is needed, unless a migration was open.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -23,19 +24,19 @@ use rce_cluster::model::slots::{SLOT_COUNT, SlotSet};
 use rce_cluster::model::time::MonotonicTime;
 use rce_cluster::shard::{MIN_LOST_KEYS, is_loss, is_most_lost};
 
-/// Polls after which moved slots are counted, if no more have followed.
+/// Number of polls without a further move after which the keys in the moved slots are counted.
 const SETTLED_POLLS: u32 = 2;
 
-/// Slots that leave a node within this time are one move, in seconds.
+/// Slots that leave a node within this many seconds are judged together, as one move.
 const MAX_MOVE_TIME: f64 = 60.0;
 
-/// After this time, in seconds, two counts differ for other reasons than the move.
+/// Numbers of keys that are more than this many seconds apart are not compared, because they differ for other reasons than the move.
 const MAX_COMPARED_TIME: f64 = 900.0;
 
-/// Keys of the owners of slots.
+/// The total number of keys of each owner of slots.
 type KeysByNode = BTreeMap<NodeId, u64>;
 
-/// An owner when it last had all of its slots.
+/// An owner of slots and its keys, at its last reply before any of its slots left.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct Holder {
     label: Arc<str>,
@@ -58,7 +59,7 @@ struct Holder {
 /// Slots that have left one owner.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct Move {
-    /// What is lost if no key has arrived.
+    /// The loss that is reported if the keys turn out not to have arrived at the new owners.
     loss: MovedLoss,
     /// How many of the keys in `loss` their owner was allowed to evict.
     #[serde(default)]
@@ -67,18 +68,18 @@ struct Move {
     #[serde(rename = "has_failed")]
     is_without_keys: bool,
     before: KeysByNode,
-    /// The keys of the nodes that owned the slots in the last poll.
+    /// The total keys of each new owner of the moved slots, in the last poll.
     #[serde(rename = "highest")]
     latest: KeysByNode,
-    /// The sum of all decreases in `latest`. It is kept so that neither new keys nor a further owner hides that clients have deleted
-    /// keys.
+    /// The sum of all decreases in `latest`, which are taken for keys that arrived and that clients then deleted. A running sum is
+    /// needed, because new keys or a further owner would hide a decrease in the total.
     #[serde(default)]
     deleted: u64,
     unchanged_polls: u32,
     uncounted: SlotSet,
 }
 
-/// The keys of all slots, and the moves that are not judged or not restored yet.
+/// Tracks the number of keys in each slot, the moves of slots that are not judged yet, and the losses that are not restored yet.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct MoveTracker {
     /// Keys by slot, as last counted; empty until a count finds some.
@@ -153,7 +154,7 @@ impl MoveTracker {
         *self = Self { losses: std::mem::take(&mut self.losses), ..Self::default() };
     }
 
-    /// Whether key counts show all keys of an owner.
+    /// Whether the counts by slot cover all keys of an owner: it has been counted, and has keys only in database 0.
     fn is_counted(&self, owner: &Member) -> bool {
         self.counted_totals.contains_key(&owner.id)
             && owner.snapshot.as_ref().is_some_and(|snapshot| !snapshot.has_keys_in_other_databases())
@@ -261,7 +262,7 @@ impl MoveTracker {
 
         if let Ok(count) = &snapshot.full_key_count {
             self.store_count(&count.slots.intersection(&owner.slots), &count.keys_by_slot);
-            // Keys may have been written during the count.
+            // Keys that were written while the count ran are missing from it, so they are subtracted from the counted total.
             let uncounted = count_first_database(snapshot).saturating_sub(count.total_keys);
             self.counted_totals.insert(owner.id, total.saturating_sub(uncounted));
         }
@@ -271,7 +272,8 @@ impl MoveTracker {
             to_count.insert(owner.id);
         }
 
-        // The owner has released slots that nobody owns yet, or it claims the slots of the replica that replaced it.
+        // The previous record is kept if the owner has released slots that nobody owns yet. It is also kept if the owner is a replaced
+        // primary that still claims its former slots.
         let last = self.holders.get(&owner.id).filter(|holder| holder.slots != owner.slots);
         if last.is_some_and(|holder| !holder.slots.difference(&owner.slots).is_empty())
             || !view.is_voting_primary(owner.id)
@@ -315,7 +317,8 @@ impl MoveTracker {
         }
     }
 
-    /// The keys that the new owners have had in the slots, at most; `None` while that is not known.
+    /// Returns an upper limit of the number of keys that have arrived at the new owners of the moved slots; `None` while that is not
+    /// known. Adds the nodes that need a key count to `to_count`.
     fn count_arrived(
         &self,
         moved: &mut Move,
@@ -343,13 +346,13 @@ impl MoveTracker {
         }
 
         if moved.uncounted.is_empty() {
-            // Keys of other databases are not counted, nor those that clients have deleted since.
+            // The counts by slot miss the keys of other databases, and the keys that clients have deleted since the move. Both are added.
             return Some(
                 self.sum_counts(&moved.loss.slots).saturating_add(highest.saturating_sub(in_first_database)),
             );
         }
 
-        // The old owner may have kept the keys.
+        // The old owner is counted once, too, because it may still have the keys as orphaned keys.
         if moved.unchanged_polls == SETTLED_POLLS {
             to_count.insert(moved.loss.old_owner);
         }
@@ -359,7 +362,7 @@ impl MoveTracker {
 }
 
 impl Move {
-    /// Adds the keys of the present owners, and returns how many keys the owners have had since the move.
+    /// Stores the total keys of the new owners. Returns their sum plus the keys that were deleted on them since the move.
     fn add_totals(&mut self, totals: KeysByNode) -> u64 {
         for (id, keys) in &totals {
             let before = self.latest.get(id).unwrap_or(keys);
@@ -371,7 +374,8 @@ impl Move {
 
     fn is_loss(&self, arrived: u64, view: &ClusterView, orphaned: &BTreeMap<NodeId, OrphanedKeys>) -> bool {
         let MovedLoss { keys_before, old_owner, .. } = self.loss;
-        // The count is outdated if the old owner has neither lost as many keys nor kept them outside of its slots.
+        // A loss is real only if the old owner has lost about that many keys, or still has them as orphaned keys. Otherwise the key count
+        // from before the move was outdated.
         let orphaned = orphaned.get(&old_owner).map_or(0, |orphaned| orphaned.keys);
         let kept = view.member(old_owner).filter(|old| old.owns_slots()).and_then(count_keys).unwrap_or(0);
         let gone = self.before[&old_owner].saturating_sub(kept.saturating_sub(orphaned));

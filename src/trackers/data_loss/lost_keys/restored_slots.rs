@@ -1,5 +1,6 @@
-//! Decides when the keys are back that were lost in a move of slots. The first sign is the total number of keys of the slots' owners,
-//! without the keys that come or go with other slots. A key count must confirm that sign, because the owners have other slots, too.
+//! Decides when keys that were lost in a move of slots have been restored. The first sign is a rise in the total keys of the slots'
+//! owners, leaving out polls in which an owner takes part in a resharding. A key count by slot must then confirm it, because the new keys
+//! may be in the owners' other slots.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,7 +14,7 @@ use rce_cluster::model::slots::SlotSet;
 use rce_cluster::model::time::MonotonicTime;
 use rce_cluster::shard::is_most_lost;
 
-/// Seconds after which the totals decide, if the keys have not been counted.
+/// Seconds to wait for the key count that confirms a restore. After that, the rise in the owners' total keys ends the loss.
 const MAX_COUNT_TIME: f64 = 300.0;
 
 /// A loss whose keys are not back yet.
@@ -24,7 +25,7 @@ pub(super) struct OpenLoss {
     keys: i64,
     /// The keys and the slots of each present owner of the moved slots, at its last reply.
     owners: BTreeMap<NodeId, (u64, SlotSet)>,
-    /// The slots that are to be counted, and since when.
+    /// The slots whose confirming key count is still missing, and when that count was first requested.
     uncounted: Option<(SlotSet, MonotonicTime)>,
 }
 

@@ -16,9 +16,9 @@ pub const MIN_REDIRECTS: f64 = 1.0;
 pub struct FailoverTraffic {
     /// Time of the first poll that showed the new primary.
     pub promoted_at: MonotonicTime,
-    /// The new primary.
+    /// The id of the replica that was promoted.
     pub new_primary: NodeId,
-    /// The previous primary.
+    /// The id of the primary that was replaced.
     pub old_primary: NodeId,
     /// The label of the previous primary, which may have left the cluster since.
     pub old_label: Arc<str>,

@@ -19,7 +19,7 @@ pub(super) struct TrafficReading {
     /// Keys that were read. On a replica, only these reads show what clients do.
     lookups: u64,
     redirects: Option<u64>,
-    /// PUBLISH commands, which any node runs.
+    /// The number of PUBLISH commands, estimated from the messages on the cluster bus. Any node runs PUBLISH without a redirect.
     published: u64,
     /// Number of slots that the node serves; 0 while its `cluster_state` is `fail`.
     pub(super) slots: u32,
@@ -54,8 +54,8 @@ impl TrafficReading {
         })
     }
 
-    /// Computes the rates since an earlier reading. Returns `None` if the counters were reset, or the node has changed its role or
-    /// slots.
+    /// Computes the rates since an earlier reading. Returns `None` if the counters were reset, or if the number of slots that the node
+    /// serves has changed, as it does in a failover.
     pub(super) fn rates_since(&self, earlier: &Self, span: Span) -> Option<Rates> {
         if self.slots != earlier.slots {
             return None;

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use rce_cluster::model::time::MonotonicTime;
 
-/// Length of a step, in seconds.
+/// The time that one point of a chart covers (a *step*), in seconds.
 pub const STEP_SECONDS: u64 = 15;
 
 /// Number of steps that are kept, the current one included.
@@ -30,7 +30,8 @@ impl Figure {
     pub const ALL: [Self; 4] = [Self::Requests, Self::Failed, Self::Response, Self::Busy];
 }
 
-/// The figures of a shard at one time. Each is stored as its logarithm, exact to three digits. A higher value has a higher code.
+/// The four values of one shard at one time. Each is stored as a 16-bit code on a logarithmic scale, exact to three digits. A higher
+/// value has a higher code, so codes can be compared without decoding them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Point([u16; Figure::ALL.len()]);
 
@@ -53,7 +54,7 @@ impl Point {
         };
     }
 
-    /// A figure; `None` if it is not known.
+    /// Decodes the value of one figure; `None` if it is not known.
     pub fn get(self, figure: Figure) -> Option<f64> {
         match self.0[figure as usize] {
             UNKNOWN | UNREACHABLE => None,
@@ -93,7 +94,7 @@ impl Point {
     }
 }
 
-/// Where the points of one shard are.
+/// The index of one shard's point within each step of the series.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Column {
     pub(crate) index: usize,
@@ -101,7 +102,7 @@ pub(crate) struct Column {
     pub(crate) first_step: u64,
 }
 
-/// The points of all shards. Each has the highest values of the polls in its step.
+/// The time series of all shards. Each point has the highest values that the polls in its step have measured.
 #[derive(Clone, Debug, Default)]
 pub struct ShardSeries {
     /// The column of each shard, by the name of the shard.
