@@ -243,8 +243,8 @@ mod tests {
 
         assert_eq!(counts.iter_with(&counts).count(), lines.len());
         for (name, now, before) in counts.iter_with(&counts) {
-            assert!(now == before, "{name}");
-            assert!(counts.find(name) == Some(now), "{name}");
+            assert!(now == before, "{name:?}");
+            assert!(counts.find(name) == Some(now), "{name:?}");
         }
     }
 
