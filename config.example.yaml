@@ -162,7 +162,7 @@ defaults:
     replication_lag_seconds: 30s
     # replication_lag_critical: number of bytes that a replica may be behind its primary.
     replication_lag_critical_bytes: 50MB
-    # replication_lag_critical: allowed lag of a replica, as a share of the data in its primary's replication backlog.
+    # replication_lag_critical: allowed lag of a replica, as a share of the size of its primary's replication backlog.
     replication_lag_backlog_ratio: 0.5
     # replication_lag_critical: allowed lag of a replica, as a share of its primary's output buffer limit for replicas.
     replication_lag_output_buffer_ratio: 0.5

@@ -1,4 +1,4 @@
-//! Keys survive a change of their holder.
+//! Keys are reported as lost exactly if they do not survive a restart, a failover or a slot migration.
 
 use std::collections::BTreeSet;
 
