@@ -23,6 +23,7 @@ demo-heal: ## undo all faults in the running demo
 test: ## run the fast tests of every crate, and one real cluster; installs only Redis
 	@scripts/test
 
+test-all: export OPTIMISED = yes
 test-all: test ## also run the other tests and all linters; `scripts/setup list` shows what that installs
 	@scripts/test all
 
