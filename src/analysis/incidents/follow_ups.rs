@@ -26,8 +26,8 @@ const RENEWAL_TIME: Duration = Duration::from_secs(15);
 /// causes brief findings, and their steps would name files that nobody has saved.
 const MIN_TIME_SHOWN: Duration = Duration::from_secs(12);
 
-/// For how long after its finding a step that seems done is still verified. Settings are read only once a minute, so the first replies may
-/// be outdated.
+/// A step that seems done is still compared with the replies for this long after its finding has ended. Settings are read only once a
+/// minute, so the first replies may be outdated.
 const TIME_TO_SETTLE: Duration = Duration::from_secs(150);
 
 /// For how long after its finding the status page shows a step. The record of the incident keeps the step for longer.

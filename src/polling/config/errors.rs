@@ -211,7 +211,7 @@ pub(super) enum Suggestion<'a> {
     ColonAfter(&'a str),
     /// This name, which is similar.
     Similar(&'a str),
-    /// One of these names, none of which is similar.
+    /// All valid names. They are listed if none of them is similar to the unknown name.
     AnyOf(Vec<&'a str>),
 }
 

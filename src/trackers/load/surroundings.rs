@@ -28,7 +28,7 @@ pub(super) struct Surroundings<'a> {
     pub(super) largest_excess: f64,
     pub(super) are_most_late: bool,
     pub(super) do_most_lose_packets: bool,
-    /// Whether the requests have fallen on most of the nodes that had requests before their replies became late.
+    /// Whether most nodes get fewer requests than before their replies became late. Nodes that had no requests then do not count.
     pub(super) do_most_lose_requests: bool,
 }
 

@@ -12,7 +12,7 @@ use rce_cluster::model::time::MonotonicTime;
 /// tables during the minute for which `CLUSTER FORGET` bans it.
 const MIN_ABSENCE: f64 = 30.0;
 
-/// Longest absence, in seconds. A node that returns later is taken to have been added on purpose.
+/// Seconds for which a forgotten node is remembered. If it returns to a node table later, somebody has probably added it on purpose.
 const MAX_ABSENCE: f64 = 600.0;
 
 /// Seconds for which the return of a node is remembered. This is longer than the hold time of the check.
