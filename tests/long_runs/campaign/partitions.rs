@@ -62,6 +62,9 @@ pub(crate) fn scenario(table: &Results) {
     assert_eq!((evidence(&finding, "winner"), evidence(&finding, "loser")), (candidate.into(), cut.into()));
     assert_eq!(evidence(&finding, "slots"), "0-5460");
     act.expect_finding("failover_happened", Subject::Shard);
+
+    // The map of the isolated primary differs from the others only when they have heard of the promotion.
+    act.wait_until_visible(|| others.iter().all(|other| truth.lists_as_owner(other, candidate, 0)));
     act.expect_finding("slot_maps_disagree", Subject::Node(cut));
 
     for side in [cut, candidate] {

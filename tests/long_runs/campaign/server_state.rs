@@ -43,6 +43,11 @@ impl ServerState {
         self.own_row(node).is_some_and(|row| has(&row, "master") && row.slots.contains(&slot))
     }
 
+    /// Whether the node table of `viewer` gives the slot to this node.
+    pub(crate) fn lists_as_owner(&self, viewer: &str, node: &str, slot: u16) -> bool {
+        find_row(&self.rows(viewer), node).is_some_and(|row| row.slots.contains(&slot))
+    }
+
     /// Whether the majority of the other primaries that reply flag the node FAIL.
     pub(crate) fn is_failed(&self, node: &str) -> bool {
         let views = self.nodes.iter().filter(|viewer| *viewer != node).map(|viewer| self.rows(viewer));
@@ -179,12 +184,14 @@ fn has(row: &NaiveRow, flag: &str) -> bool {
     row.flags.iter().any(|have| have == flag)
 }
 
+fn find_row<'a>(rows: &'a [NaiveRow], node: &str) -> Option<&'a NaiveRow> {
+    let (host, port) = node.rsplit_once(':').expect("host:port");
+    rows.iter().find(|row| row.address.as_ref().is_some_and(|(h, p)| h == host && p.to_string() == port))
+}
+
 /// Whether a node table has one of these flags for the node.
 fn has_any_flag(rows: &[NaiveRow], node: &str, flags: &[&str]) -> bool {
-    let (host, port) = node.rsplit_once(':').expect("host:port");
-    let is_it =
-        |row: &&NaiveRow| row.address.as_ref().is_some_and(|(h, p)| h == host && p.to_string() == port);
-    rows.iter().find(is_it).is_some_and(|row| flags.iter().any(|flag| has(row, flag)))
+    find_row(rows, node).is_some_and(|row| flags.iter().any(|flag| has(row, flag)))
 }
 
 /// The bulk reply to a command; `None` for errors and other replies, or without a reply.
