@@ -28,7 +28,7 @@ impl TwinClusters {
         load::run_application_once(&unwatched);
         let failing_clients = [load::start_failing_client(&watched), load::start_failing_client(&unwatched)];
 
-        // The nodes of a new cluster gossip more than they do later.
+        // Lets the gossip about the new nodes settle before the first measurement.
         sleep(Duration::from_millis(timeout_ms.into()));
         Self {
             _failing_clients: failing_clients,

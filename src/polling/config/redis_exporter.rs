@@ -173,7 +173,7 @@ impl GivenSettings {
         keys
     }
 
-    /// Writes the lines `username` and `password_file` of a cluster. If the user has to create that file, a comment says where to find the
+    /// Writes the lines `username` and `password_file` of a cluster. If the user has to create that file, a comment names the source of the
     /// password.
     fn credentials(&self, seed: &Seed, file: Option<&PasswordFile>, suffix: &str) -> String {
         let user = self.username(seed, file);

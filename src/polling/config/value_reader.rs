@@ -94,7 +94,7 @@ impl<'de> Deserializer<'de> for ValueReader<'_> {
     }
 }
 
-/// Wraps a visitor so that its error message says "a list", as the documentation does, instead of serde's "a sequence".
+/// Wraps a visitor so that its error message uses "a list", as the documentation does, instead of serde's "a sequence".
 struct ListVisitor<V>(V);
 
 impl<'de, V: Visitor<'de>> Visitor<'de> for ListVisitor<V> {

@@ -144,7 +144,7 @@ impl Connector {
         !self.has_reply.load(Relaxed) && seeds.any(|seed| matches!((seed, target), (Target::Tcp(seed), Target::Tcp(own)) if seed.port == own.port))
     }
 
-    /// Tests whether a seed that closes connections without replying is a proxy or a TLS port. If so, returns an error that says this.
+    /// Tests whether a seed that closes connections without replying is a proxy or a TLS port. If so, returns the matching error.
     pub(super) async fn identify_seed(
         &self,
         target: &Target,

@@ -6,7 +6,7 @@
 //!
 //! Libraries and monitoring tools try commands that a server may lack. So some unknown commands are tolerated: five for each new
 //! connection, plus two per second or two for each `INFO`, whichever is more. On a node that runs scripts, the failures of a command
-//! count only beyond those that the scripts may have caught with `redis.pcall`. A command is said to fail with a certain code only if the
+//! count only beyond those that the scripts may have caught with `redis.pcall`. An error code is attributed to a command only if the
 //! two counts match, or if there is only one code.
 
 use std::collections::BTreeMap;

@@ -1,4 +1,4 @@
-//! Subtracts the exporter's reads of watched keys from the requests. They cannot be told apart by name, because applications send the
+//! Subtracts the exporter's reads of watched keys from the requests. Their names do not identify them, because applications send the
 //! same commands.
 //!
 //! The exporter counts its own reads. It also sends one `ASKING` with each read, so any further calls of `ASKING` show how many reads a

@@ -78,7 +78,7 @@ fn lacks_only_hidden_owners(view: &ClusterView, node: &Member) -> bool {
 /// Decides how to finish the migration from `owner` to `target`. The `terms` of the plan are the slots whose keys must still move.
 ///
 /// The commands set these slots to importing and migrating, so that clients find all keys, and close the slots that the target owns
-/// already. A node that has missed the failover of a source is first told the new owner.
+/// already. If a node has missed the failover of a source, the first commands set the new owner on that node.
 pub fn decide_move(view: &ClusterView, owner: NodeId, target: NodeId) -> Decision<SlotSet> {
     if owner == target {
         return Err(Stop::Refuse("The owner and the target are the same node.".to_owned()));

@@ -2,7 +2,7 @@
 //!
 //! Redis retries a failed migration until it is cancelled, so a failed one looks like one that receives no data. So does a migration
 //! that only waits: a source sends slots to one target at a time, and only while it writes no RDB file. Several migrations in a row
-//! cannot be told from one that fails and restarts again and again.
+//! look the same as one that fails and restarts again and again.
 
 use super::{MigrationEnds, StalledSlots};
 use crate::checks::framework::remembered::may_be_older;
