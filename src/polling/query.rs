@@ -18,6 +18,7 @@ mod excerpt;
 mod key_count;
 mod last_replies;
 mod login_stream;
+mod long_replies;
 mod node_client;
 mod open_files;
 mod open_wait;

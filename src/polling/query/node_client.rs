@@ -13,6 +13,7 @@ use super::connect::Connector;
 use super::connection::{Commands, Connection, QueryFailure};
 use super::deadline::{Deadline, QueryStep};
 use super::key_count::KeyCountError;
+use super::long_replies::find_end_of_pause;
 use super::open_wait::RoundTrip;
 use super::refused_users::RefusedUsers;
 use super::request::{Responses, Timing};
@@ -30,9 +31,6 @@ use rce_cluster::parse::parse_slot_stats;
 
 /// Slots in one request for statistics.
 const SLOTS_PER_REQUEST: u16 = 2048;
-
-/// Time for which the optional commands with long replies are not sent to a node, after its replies were too long for a query.
-const LONG_REPLIES_PAUSE: Duration = Duration::from_secs(600);
 
 type QueryResult = Result<Responses, QueryFailure>;
 
@@ -267,10 +265,11 @@ impl NodeClient {
         result
     }
 
-    /// Repeats a request without the optional commands that can have long replies. If that succeeds, these commands are left out for
-    /// `LONG_REPLIES_PAUSE`.
+    /// Repeats a request without the optional commands that can have long replies. If that succeeds, these commands are left out for a
+    /// while.
     async fn send_without_long_replies(&mut self, commands: Commands<'_>, deadline: Deadline) -> QueryResult {
-        self.long_replies_paused_until = Some(Instant::now() + LONG_REPLIES_PAUSE);
+        self.long_replies_paused_until =
+            Some(find_end_of_pause(self.long_replies_paused_until, Instant::now()));
         let result = self.connect_and_send(commands, deadline).await;
         if result.is_err() {
             self.long_replies_paused_until = None;

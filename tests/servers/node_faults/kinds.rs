@@ -1,6 +1,7 @@
 //! One node of six has a fault. It is the only configured seed.
 
 use super::fault_test::FaultBegins::{OnNextConnection, OnOpenConnection};
+use super::fault_test::{FaultTest, Timing};
 use super::many::affect_no_other_node;
 use crate::common::fake_node::Fault;
 use crate::common::simulated_cluster::Cluster;
@@ -42,3 +43,20 @@ faults! {
 
 /// A busy machine reaches the deadline before the size limit.
 const FLOOD: [&str; 2] = ["too_large", "timeout"];
+
+/// A connection that is closed once looks like replies that are too long for the server's output buffer.
+#[test]
+fn commands_with_long_replies_are_soon_sent_again_after_one_closed_connection() {
+    let mut test = FaultTest::start(Cluster::healthy(3, 1), "m1");
+    let mut timing = Timing::default();
+    let label = test.served.label("m1");
+    let links = [("redis_node", &*label), ("probe", "cluster_links")];
+
+    test.set_fault(&["m1"], Fault::CloseAt("CLUSTER LINKS"), OnOpenConnection);
+    timing.until(&test.exporter, "CLUSTER LINKS is left out", |samples| {
+        samples.find("rediscluster_node_probe_up", &links) == Some(0.0)
+    });
+    test.clear_fault(&["m1"], OnOpenConnection);
+
+    test.assert_recovered(&mut timing);
+}
