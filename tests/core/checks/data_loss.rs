@@ -7,6 +7,7 @@ mod lost_keys;
 mod lost_volume;
 mod lost_writes;
 mod moved_replicas;
+mod moved_slots;
 mod orphaned_keys;
 mod own_writes;
 mod persistence;

@@ -33,7 +33,7 @@ pub(super) fn save_copy(call: &Call<'_>) -> Finding {
         .into_iter()
         .partition(|node| may_withhold_keys(node, call.view) && !call.has_role(node, role::LOST_KEYS));
     let mut unheld = away.clone();
-    unheld.retain(|node| call.has_role(node, role::MISSED_SLOT_MOVE) && !call.view.is_stopped(node));
+    unheld.retain(|node| call.has_role(node, role::MISSED_DELETION) && !call.view.is_stopped(node));
 
     Finding::default()
         .with_nodes("UNHELD", unheld)
@@ -58,7 +58,10 @@ fn may_withhold_keys(node: &Member, view: &ClusterView) -> bool {
 }
 
 pub(super) fn save_on_host(call: &Call<'_>) -> Finding {
-    call.name_nodes("AWAY").with_nodes(role::SILENT, call.nodes_that_are(&[Silent]))
+    // `save_copy` already has a step on the host for the nodes that are known to have missed a deletion.
+    let mut silent = call.nodes_that_are(&[Silent]);
+    silent.retain(|node| !call.has_role(node, role::MISSED_DELETION));
+    call.name_nodes("AWAY").with_nodes(role::SILENT, silent)
 }
 
 /// Assigns the roles for restoring keys. The first argument has the primaries that would get the keys. The second argument has the nodes

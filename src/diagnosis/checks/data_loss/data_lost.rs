@@ -245,36 +245,42 @@ fn has_copied_loss(context: &Context<'_>, replica: &Member, loss: &DataLoss) -> 
     }
 }
 
+/// Whether a node had the keys of the slots before they moved.
+fn had_moved_keys(node: &Member, loss: &MovedLoss) -> bool {
+    // A primary with the name of the old shard may be the new owner: servers without shard ids have no lasting names.
+    let is_replica =
+        node.primary == Some(loss.old_owner) || (node.shard == loss.old_shard && !node.is_primary());
+    let had_copy = loss.old_copies.contains(&node.id) && node.has_its_address();
+    node.id == loss.old_owner || is_replica || had_copy
+}
+
+/// Whether a node that had the keys of the moved slots may still have them, in its memory or in its files.
+fn may_have_moved_keys(context: &Context<'_>, node: &Member, loss: &MovedLoss) -> bool {
+    let Some(keys) = node.keys() else {
+        return match last_key_loss(context, node.id) {
+            Seen { value, .. } => value.seen_at <= loss.held_until,
+            NeverSeen => true,
+        };
+    };
+
+    let orphaned = &context.history.orphaned_keys;
+    let has_orphans = orphaned.get(&node.id).is_some_and(|found| found.keys > 0);
+    // A replica whose link is down still has its old keys. A replica that is cut off counts, too, although it reports its link as up.
+    let has_no_link =
+        link_down_reason(node).is_some() || context.view.find_presence(node) == Presence::CutOff;
+    let extra = context.view.primary_of(node).map_or(0, |primary| count_extra_keys(primary, node));
+    let has_extra_keys = extra >= loss.keys_before / 2;
+    keys > 0 && (has_orphans || has_no_link || has_extra_keys || loss.needs_count_of(node, orphaned))
+}
+
 /// The finding for slots that went to other shards without their keys.
 fn build_move_finding(context: &Context<'_>, loss: &MovedLoss) -> Finding {
     let MovedLoss { slots, old_owner, old_label, old_shard, keys_before, keys_after, .. } = loss;
-    let mut copies = Vec::new();
-    let mut emptied = Vec::new();
-    for member in &context.view.members {
-        // On servers without shard ids, the shard has another name after the move, so a replica is also recognised by its primary.
-        let was_replica =
-            member.primary == Some(*old_owner) || (member.shard == *old_shard && !member.is_primary());
-        if member.id != *old_owner && !was_replica {
-            continue;
-        }
-
-        let is_orphaned = context.history.orphaned_keys.get(&member.id).is_some_and(|found| found.keys > 0);
-        // A replica whose link is down still has its old keys. A replica that is cut off counts, too, although it reports its link as
-        // up.
-        let has_no_link =
-            link_down_reason(member).is_some() || context.view.find_presence(member) == Presence::CutOff;
-        let extra = context.view.primary_of(member).map_or(0, |primary| count_extra_keys(primary, member));
-        let may_have_them = match (member.keys(), last_key_loss(context, member.id)) {
-            (Some(keys), _) => keys > 0 && (is_orphaned || has_no_link || extra >= keys_before / 2),
-            (None, Seen { value, .. }) => value.seen_at <= loss.held_until,
-            (None, NeverSeen) => true,
-        };
-        if may_have_them {
-            copies.push(member);
-        } else {
-            emptied.push(member);
-        }
-    }
+    let old_nodes = context.view.members.iter().filter(|node| had_moved_keys(node, loss));
+    let (mut copies, emptied): (Vec<&Member>, Vec<&Member>) =
+        old_nodes.partition(|node| may_have_moved_keys(context, node, loss));
+    // The summary names the first copy. Keys in memory are newer than the files of a silent node, and can vanish sooner.
+    copies.sort_by_key(|node| node.keys().is_none());
 
     let advice = match copies.first() {
         None => format!("No node has them any more, only a backup or the last RDB file of {old_label}"),

@@ -1,10 +1,13 @@
 //! What is known of a loss of keys.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use crate::data_loss::orphaned_keys::OrphanedKeys;
 use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::Member;
 use rce_cluster::model::formats::format_seconds;
 use rce_cluster::model::slots::SlotSet;
 use rce_cluster::model::time::MonotonicTime;
@@ -88,4 +91,19 @@ pub struct MovedLoss {
     #[doc(hidden)]
     #[serde(default)]
     pub may_be_cache: bool,
+    /// The other nodes that had copies of the keys before the move, whatever role they have now.
+    #[doc(hidden)]
+    #[serde(default)]
+    pub old_copies: Vec<NodeId>,
+}
+
+impl MovedLoss {
+    /// Whether `node` had a copy of the keys, is a primary now, and has not been counted since the move. Only a count by slot shows
+    /// whether some of its keys are the lost ones.
+    #[doc(hidden)]
+    pub fn needs_count_of(&self, node: &Member, orphaned: &BTreeMap<NodeId, OrphanedKeys>) -> bool {
+        let is_counted = orphaned.get(&node.id).is_some_and(|count| count.counted_at >= self.seen_at);
+        let has_keys = node.keys().is_some_and(|keys| keys > 0);
+        self.old_copies.contains(&node.id) && node.is_primary() && has_keys && !is_counted
+    }
 }

@@ -45,6 +45,9 @@ struct Holder {
     keys: KeyCounts,
     total: u64,
     replied_at: MonotonicTime,
+    /// The other nodes that have copies of the keys: see [`list_copies`].
+    #[serde(default)]
+    copies: Vec<NodeId>,
     /// Whether the owner was down in the last poll in which it had all of its slots.
     has_failed: bool,
     /// Whether a migration from the owner has been open since. The target of that migration may have the keys already.
@@ -103,8 +106,10 @@ impl MoveTracker {
         let mut to_count = BTreeSet::new();
         for event in changes {
             if let TopologyChange::Failover { before_id, .. } = &event.change
-                && let Some(holder) = self.holders.remove(before_id)
+                && let Some(mut holder) = self.holders.remove(before_id)
             {
+                holder.copies.retain(|id| *id != event.id);
+                holder.copies.push(*before_id);
                 self.holders.insert(event.id, Holder { has_failed: false, ..holder });
             }
         }
@@ -142,6 +147,9 @@ impl MoveTracker {
                 owners_of(view, slots).all(|owner| self.is_counted(owner)).then(|| self.sum_counts(slots));
             let is_still_open = open.update(view, counted, &mut to_count);
             if is_still_open {
+                let copies = open.loss.old_copies.iter().filter_map(|id| view.member(*id));
+                let uncounted = copies.filter(|node| open.loss.needs_count_of(node, orphaned));
+                to_count.extend(uncounted.map(|node| node.id));
                 self.losses.push(open);
             }
         }
@@ -219,6 +227,7 @@ impl MoveTracker {
                 held_until: holder.replied_at,
                 seen_at: now,
                 may_be_cache: false,
+                old_copies: holder.copies.clone(),
             },
             evictable: 0,
             is_without_keys,
@@ -281,6 +290,7 @@ impl MoveTracker {
             return None;
         }
 
+        let earlier_copies = self.holders.get(&owner.id).map_or(&[][..], |holder| &holder.copies);
         let holder = Holder {
             label: owner.label.clone(),
             shard: owner.shard.clone(),
@@ -288,6 +298,7 @@ impl MoveTracker {
             keys: KeyCounts::from_snapshot(view, snapshot)?,
             total,
             replied_at: view.polled_at,
+            copies: list_copies(view, owner, earlier_copies),
             has_failed: false,
             was_migrating: false,
             is_total_outdated: false,
@@ -391,6 +402,24 @@ impl Move {
         let moved = if now.contains_key(&self.loss.old_owner) { self.loss.keys_before } else { 0 };
         is_loss(before.saturating_sub(moved), sum(&now))
     }
+}
+
+/// Lists the other nodes that have copies of an owner's keys. These are its replicas, and those of the `earlier` copies that nothing has
+/// replaced since, such as a failed former primary.
+fn list_copies(view: &ClusterView, owner: &Member, earlier: &[NodeId]) -> Vec<NodeId> {
+    let mut copies = Vec::from_iter(view.followers(owner.id).map(|replica| replica.id));
+    for id in earlier {
+        if copies.contains(id) {
+            continue;
+        }
+
+        let Some(node) = view.member(*id) else { continue };
+        let is_replaced = node.is_link_up() || view.is_voting_primary(node.id) || node.keys() == Some(0);
+        if !is_replaced {
+            copies.push(node.id);
+        }
+    }
+    copies
 }
 
 /// Counts the keys of database 0, which are the only keys that are counted by slot.
