@@ -19,6 +19,7 @@ mod step;
 mod step_list;
 mod steps;
 mod templates;
+mod topology_changes;
 mod warnings;
 
 use pulldown_cmark::{Event, Parser};

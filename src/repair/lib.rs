@@ -21,6 +21,7 @@
 mod access;
 mod connection;
 mod cut_aof;
+mod disks;
 mod earlier_file;
 mod error;
 mod hold;

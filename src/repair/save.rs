@@ -4,6 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use super::connection::Connection;
+use super::disks::require_working_disk;
 use super::earlier_file::{EarlierFile, give_name_to_newer, is_completely_restored, require_similar_size};
 use super::error::{RepairError, Result};
 use super::key_file::batch::describe_vanished;
@@ -262,12 +263,7 @@ async fn copy_claimed_keys(
         return Ok(server);
     }
 
-    if node.is_some_and(Member::has_failed_to_save) {
-        session.terminal.accept_risk(format!(
-            "{target} has keys outside the slots of its shard. Reading them makes it write its nodes.conf, and it exits if it cannot. \
-             Its last save has failed, so repair its disk first."
-        ))?;
-    }
+    require_working_disk(session, &target)?;
 
     let info = server.read_info().await?;
     let assigned = find_assigned_slots(&server.read_table().await?);

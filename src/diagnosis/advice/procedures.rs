@@ -46,6 +46,9 @@ const TAKE_OVER: &str = "promote-without-an-election";
 const GIVE_UP: &str = "give-up-a-shard";
 pub(super) const RESTORE_KEYS: &str = "restore-keys";
 
+/// The role of servers outside the cluster whose last save has failed.
+pub(super) const OUTSIDER: &str = "OUTSIDER";
+
 pub(super) struct Procedure {
     /// The anchor of the procedure's heading in the page of procedures.
     pub(super) name: &'static str,
@@ -54,7 +57,7 @@ pub(super) struct Procedure {
 }
 
 static PROCEDURES: &[Procedure] = &[
-    Procedure { name: "save-to-disk", assign_roles: |call| call.name_nodes("SAVING") },
+    Procedure { name: "save-to-disk", assign_roles: copies::save_to_disk },
     Procedure { name: SAVE_A_COPY, assign_roles: copies::save_copy },
     Procedure { name: "save-a-silent-node-on-its-host", assign_roles: copies::save_on_host },
     Procedure { name: "ask-about-a-flush", assign_roles: |call| call.name_nodes("FLUSHED") },
@@ -144,6 +147,8 @@ pub(super) struct Progress {
     pub(super) has_outside_hold: bool,
     /// The nodes whose disk was repaired.
     pub(super) repaired: BTreeSet<NodeId>,
+    /// The servers outside the cluster whose disk was repaired.
+    repaired_outsiders: Vec<Target>,
     /// The nodes that were resumed, started or reconnected.
     pub(super) returned: BTreeSet<NodeId>,
     /// The replicas that were promoted.
@@ -181,6 +186,7 @@ impl Progress {
             REPAIR_DISK => {
                 self.repaired
                     .extend([role::FAILING, role::UNCHECKED].map(|it| roles.nodes_with_role(it)).concat());
+                self.repaired_outsiders.extend_from_slice(placeholders::find_servers(OUTSIDER, roles));
             }
             // The person has chosen the newer copy. A restore of the older one would only bring deleted keys back.
             CHOOSE_COPY => {

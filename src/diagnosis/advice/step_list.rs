@@ -4,13 +4,13 @@
 use super::command_lines::{Command, CommandWriter, Reader};
 use super::effects::{EffectKind, StepEffect};
 use super::procedures::{
-    CHANGE_SETTING, CHOOSE_COPY, Call, FIND_MISSING_PODS, Procedure, Progress, REPAIR_DISK, RESTORE_KEYS,
-    SAVE_A_COPY, WAIT_BEFORE_REBALANCE, describe_ages, describe_stakes,
+    CHANGE_SETTING, CHOOSE_COPY, Call, FIND_MISSING_PODS, OUTSIDER, Procedure, Progress, REPAIR_DISK,
+    RESTORE_KEYS, SAVE_A_COPY, WAIT_BEFORE_REBALANCE, describe_ages, describe_stakes,
 };
 use super::step::{ActionEffect, HostAction, MarkedStep, ShellCommand, Step};
 use super::templates::{Endangered, StepTemplate};
 use super::warnings::Warnings;
-use super::{placeholders, pods, replacements, starts};
+use super::{placeholders, pods, replacements, starts, topology_changes};
 use crate::checks::Check;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::finding::{Finding, role};
@@ -255,6 +255,9 @@ impl<'a> StepList<'a> {
             self.call(WAIT_BEFORE_REBALANCE, &[], roles, "");
         }
         self.save_first(template, &endangered);
+        if topology_changes::changes_topology(template) {
+            self.repair_disks_first(template, roles);
+        }
 
         marked.must_succeed = template.must_succeed;
         marked.action = template.action.map(|name| self.prepare_action(name, template, roles));
@@ -272,6 +275,14 @@ impl<'a> StepList<'a> {
 
         self.has_ended = template.ends_list;
         self.steps.push(marked);
+    }
+
+    /// Adds the steps that repair the failing disks of the running servers, which would exit when a step changes the topology.
+    fn repair_disks_first(&mut self, template: &StepTemplate<'_>, roles: &Finding) {
+        let members = self.view.members.iter().filter(|node| node.has_failed_to_save());
+        let outsiders = topology_changes::list_failing_outsiders(template, roles, self.view);
+        let failing = Finding::default().with_nodes(role::FAILING, members).with_servers(OUTSIDER, outsiders);
+        self.call(REPAIR_DISK, &[role::FAILING, OUTSIDER], &failing, "");
     }
 
     /// Writes the commands of a step. For a manual step, it adds an entry whose comment names the host. Returns `None` if the template has
@@ -329,7 +340,14 @@ impl<'a> StepList<'a> {
         if effect == ActionEffect::CopiesFiles {
             self.progress.copied.extend(nodes.iter().map(|node| node.id));
         }
-        HostAction { name, nodes: nodes.iter().map(|node| node.label.clone()).collect() }
+
+        let mut labels = Vec::from_iter(nodes.iter().map(|node| node.label.clone()));
+        for word in step.host.unwrap_or_default().split(placeholders::ends_word) {
+            labels.extend(
+                placeholders::find_servers(word, roles).iter().map(|server| server.to_string().into()),
+            );
+        }
+        HostAction { name, nodes: labels }
     }
 
     /// Lists the nodes whose keys a step can delete. A step that reconnects nodes endangers the shard of the finding, because a reconnected

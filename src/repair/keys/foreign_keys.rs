@@ -3,6 +3,7 @@
 use itertools::Itertools;
 
 use crate::connection::Connection;
+use crate::disks::require_working_disk;
 use crate::error::{RepairError, Result};
 use crate::session::Session;
 use rce_cluster::model::cluster_nodes::{ClusterNodes, NodeId, SlotDirection};
@@ -100,9 +101,13 @@ pub(crate) async fn import_foreign_slots(
     foreign: &ForeignKeys,
     among: &SlotSet,
 ) -> Result<SlotSet> {
+    if foreign.keys == 0 {
+        return Ok(SlotSet::new());
+    }
+    require_working_disk(session, &server.target)?;
+
     let slots = match foreign.slots.non_empty() {
         Some(slots) => slots.intersection(among),
-        None if foreign.keys == 0 => return Ok(SlotSet::new()),
         None => find_hidden_slots(session, server, table, foreign.keys, among).await?,
     };
 

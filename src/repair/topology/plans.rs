@@ -7,9 +7,11 @@ use std::time::{Duration, Instant};
 use itertools::Itertools;
 use tokio::time::sleep;
 
+use crate::disks::{TEST_DISK, test_disks};
 use crate::error::{RepairError, Result};
 use crate::session::{PAUSE, Session};
 use crate::terminal::Progress;
+use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::formats::format_seconds;
 use rce_diagnosis::operations::server_state::Reliance;
@@ -52,12 +54,12 @@ pub(super) async fn wait_for_nodes(session: &mut Session, names: &[String]) -> R
 }
 
 /// Waits for a plan, prints it, and asks the person. After an answer, it polls and decides again, because the cluster may have
-/// changed. Returns `None` if the work is done already.
+/// changed. At last it tests the disks that may be full. Returns `None` if the work is done already.
 pub(super) async fn agree<T: PartialEq>(
     session: &mut Session,
     decide: &impl AsyncFn(&Session) -> Result<Decision<T>>,
 ) -> Result<Option<Plan<T>>> {
-    let Some(plan) = wait_for_plan(session, decide).await? else { return Ok(None) };
+    let Some(mut plan) = wait_for_plan(session, decide).await? else { return Ok(None) };
 
     let samples = plan
         .commands
@@ -68,16 +70,25 @@ pub(super) async fn agree<T: PartialEq>(
     }
 
     let limit = if session.terminal.is_dry_run { usize::MAX } else { PRINTED_COMMANDS };
-    if !session.confirm(&plan.announce(limit)).await? {
-        return Ok(Some(plan));
+    let mut announcement = plan.announce(limit);
+    let doubtful = Vec::from_iter(plan.list_doubtful_disks(&session.view).iter().map(Target::to_string));
+    if !doubtful.is_empty() {
+        announcement.commands.insert(0, (doubtful, TEST_DISK.join(" ")));
     }
 
-    session.reach_cluster().await?;
-    match wait_for_plan(session, decide).await? {
-        Some(new) if new.terms != plan.terms => Err(RepairError::refuse(CHANGED)),
-        Some(new) => session.check_risks(&new.risks).map(|()| Some(new)),
-        None => Ok(None),
+    let has_asked = session.confirm(&announcement).await?;
+    if has_asked {
+        session.reach_cluster().await?;
+        let Some(new) = wait_for_plan(session, decide).await? else { return Ok(None) };
+        if new.terms != plan.terms {
+            return Err(RepairError::refuse(CHANGED));
+        }
+        session.check_risks(&new.risks)?;
+        plan = new;
     }
+
+    test_disks(session, &plan.list_doubtful_disks(&session.view)).await?;
+    Ok(Some(plan))
 }
 
 /// Watches the servers that get these commands, so that the run fails if one of them does not keep what `reliance` names.

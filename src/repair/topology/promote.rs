@@ -71,15 +71,10 @@ async fn read_request(session: &Session, arguments: &Promote, id: NodeId) -> Res
     Ok(Request { accepts_risk: session.terminal.accepts_risk, ..arguments.to_request(replaces) })
 }
 
-/// Decides on the promotion, and adds what the announcement must also show: the holds, and the test of the node's disk.
+/// Decides on the promotion, and adds the holds, which the announcement must also show.
 fn announce(session: &Session, id: NodeId, request: &Request) -> Decision<Promotion> {
     let view = &session.view;
     let mut plan = promote::decide(view, id, request)?;
-    if let Some(target) =
-        view.member(id).filter(|node| node.has_failed_to_save()).and_then(Member::replies_at)
-    {
-        plan.commands.insert(0, NodeCommand::new(target, "CLUSTER SAVECONFIG"));
-    }
 
     match &plan.terms.threat {
         None => require_votes(view, id, plan.terms.method)?,
@@ -119,9 +114,6 @@ async fn promote(
         session.watch_as_announced(&find_address(session, terms.primary)?, Reliance::Process).await?;
     }
     session.check_watched().await?;
-    if session.view.member(id).is_some_and(Member::has_failed_to_save) {
-        check_disk(session, &target).await?;
-    }
 
     match &terms.threat {
         None => {}
@@ -170,18 +162,6 @@ async fn promote(
         release_replica(session, id).await?;
     }
     result.map(|()| newcomer)
-}
-
-/// Tests with `CLUSTER SAVECONFIG` that a server can write its `nodes.conf`. If it cannot, a promotion would make it exit, while this
-/// command only returns an error.
-async fn check_disk(session: &Session, target: &Target) -> Result<()> {
-    match session.connect(target).await?.call(&["CLUSTER", "SAVECONFIG"]).await {
-        Err(RepairError::ErrorReply { text, .. }) => session.terminal.accept_risk(format!(
-            "{target} cannot save its nodes.conf ({text}), so it would exit when it is promoted, and lose the keys in its memory. \
-             Repair its disk first."
-        )),
-        result => result.map(drop),
-    }
 }
 
 fn find_address(session: &Session, id: NodeId) -> Result<Target> {

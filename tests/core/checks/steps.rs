@@ -8,6 +8,7 @@ mod failed_starts;
 mod first_steps;
 mod followed_lists;
 mod former_owners;
+mod full_disks;
 mod incident_reports;
 mod missing_nodes;
 mod pods;

@@ -15,6 +15,7 @@ mod disturbances;
 mod each;
 mod files;
 mod foreign_slots;
+mod full_disks;
 mod guarantees;
 mod harness;
 mod holds;

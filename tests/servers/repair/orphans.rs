@@ -4,7 +4,7 @@ use super::harness::{Client, Fault, Operator, boot, count_keys, write_keys};
 use crate::common::real_servers::{Cluster, await_that, id};
 
 /// Leaves 50 keys on the first primary in a slot of the second, which has 10 of them, too.
-fn boot_with_orphans() -> Cluster {
+pub(super) fn boot_with_orphans() -> Cluster {
     let cluster = boot(Cluster::of(3, 0).conf("cluster-require-full-coverage no"));
     let node = cluster.primary(0);
     let owner = cluster.primary(1);

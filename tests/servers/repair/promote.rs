@@ -317,7 +317,7 @@ fn replica_whose_save_has_failed_is_refused_only_if_it_would_exit() {
     let kept = cluster.file(new, "kept.conf");
     std::fs::rename(&table, &kept).unwrap();
     std::fs::create_dir(&table).unwrap();
-    operator.run(&format!("promote {new} --yes")).expect(1, "would exit when it is promoted");
+    operator.run(&format!("promote {new} --yes")).expect(1, "would exit when the topology changes");
 
     std::fs::remove_dir(&table).unwrap();
     std::fs::rename(&kept, &table).unwrap();

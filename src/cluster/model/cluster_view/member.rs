@@ -256,8 +256,7 @@ impl Member {
     /// Whether the node reports that its last RDB save or AOF write has failed.
     #[doc(hidden)]
     pub fn has_failed_to_save(&self) -> bool {
-        let has_failed = |field| self.info().and_then(|info| info.text(field)) == Some("err");
-        has_failed("rdb_last_bgsave_status") || has_failed("aof_last_write_status")
+        self.snapshot.as_deref().is_some_and(NodeSnapshot::has_failed_to_save)
     }
 
     /// Whether the node reports that it writes an AOF.

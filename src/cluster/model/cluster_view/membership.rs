@@ -20,7 +20,6 @@ use super::{ClusterView, Member};
 use crate::model::address::Target;
 use crate::model::cluster_nodes::{NodeId, NodeTable};
 use crate::model::node_snapshot::NodeSnapshot;
-use crate::model::node_snapshot::error_counts::ErrorCounts;
 use crate::model::slots::SlotSet;
 
 /// An address of a configured seed.
@@ -62,6 +61,9 @@ pub struct NonMember {
     /// The number of `CLUSTERDOWN` errors that the node has returned since its start.
     #[doc(hidden)]
     pub refused_requests: u64,
+    /// Whether the node reports that its last RDB save or AOF write has failed.
+    #[doc(hidden)]
+    pub has_failed_to_save: bool,
 }
 
 /// Which nodes belong to the cluster, and whether it is another cluster than before.
@@ -81,7 +83,7 @@ struct ReplyingNode<'a> {
     target: &'a Target,
     id: NodeId,
     table: &'a NodeTable,
-    errors: &'a ErrorCounts,
+    snapshot: &'a NodeSnapshot,
     /// The configured seed with this address, if any.
     seed: Option<&'a SeedAddress>,
 }
@@ -109,7 +111,7 @@ pub(super) fn decide_membership(
             target,
             id: reply.myself,
             table: &reply.table,
-            errors: &snapshot.error_counts,
+            snapshot,
             seed: by_target.get(target).copied(),
         })
     });
@@ -146,7 +148,8 @@ fn to_non_member(source: &ReplyingNode<'_>) -> NonMember {
         node_count: ids_in_table(source.table).count(),
         is_alone: source.is_alone(),
         is_seed: source.seed.is_some(),
-        refused_requests: source.errors.get("CLUSTERDOWN").unwrap_or(0),
+        refused_requests: source.snapshot.error_counts.get("CLUSTERDOWN").unwrap_or(0),
+        has_failed_to_save: source.snapshot.has_failed_to_save(),
         slots: source.table.row(source.id).map(|row| row.slots.clone()).unwrap_or_default(),
     }
 }

@@ -54,6 +54,12 @@ impl NodeSnapshot {
         in_info.or_else(|| self.last_save.as_ref().ok().copied())
     }
 
+    /// Whether the server reports that its last RDB save or AOF write has failed.
+    pub(crate) fn has_failed_to_save(&self) -> bool {
+        self.text("rdb_last_bgsave_status") == Some("err")
+            || self.text("aof_last_write_status") == Some("err")
+    }
+
     /// Seconds since the last save. A server that has never saved reports the time of its start.
     #[doc(hidden)]
     pub fn seconds_since_save(&self, exporter_clock: WallClock) -> Option<f64> {

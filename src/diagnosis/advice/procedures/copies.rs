@@ -11,6 +11,14 @@ use rce_cluster::model::slots::SlotSet;
 use rce_cluster::shard::Presence::Silent;
 use rce_cluster::shard::{compare_copies, count_extra_keys, rank_replicas};
 
+/// Assigns the roles for a save to disk. The argument has nodes, or servers that are in no cluster.
+pub(super) fn save_to_disk(call: &Call<'_>) -> Finding {
+    match call.servers(0) {
+        [] => call.name_nodes("SAVING"),
+        servers => Finding::default().with_servers("SAVING", servers.to_vec()),
+    }
+}
+
 pub(super) fn save_copy(call: &Call<'_>) -> Finding {
     let mut running = Vec::new();
     let mut away = Vec::new();

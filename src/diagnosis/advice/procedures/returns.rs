@@ -4,12 +4,13 @@ use std::collections::BTreeSet;
 
 use itertools::Itertools;
 
-use super::{Call, pods, promotions};
+use super::{Call, OUTSIDER, pods, promotions};
 use rce_cluster::model::cluster_view::Member;
 use rce_cluster::model::finding::{Finding, role};
 use rce_cluster::shard::Presence::{Connected, CutOff, Silent, Stopped};
 
-/// Assigns the roles for repairing a disk. The argument has the nodes that the next step starts, reconnects or promotes.
+/// Assigns the roles for repairing a disk. The first argument has the nodes that the next step starts, reconnects or otherwise changes. The
+/// second has the servers outside the cluster that need the repair.
 pub(super) fn repair_disk(call: &Call<'_>) -> Finding {
     let view = call.view;
     let changed = call.nodes(0);
@@ -33,7 +34,11 @@ pub(super) fn repair_disk(call: &Call<'_>) -> Finding {
     let mut cut_off = failing.clone();
     cut_off.retain(|node| view.find_presence(node) == CutOff && !call.has_role(node, role::LOST_KEYS));
 
+    let mut outsiders = call.servers(1).to_vec();
+    outsiders.retain(|server| !call.progress.repaired_outsiders.contains(server));
+
     Finding::default()
+        .with_servers(OUTSIDER, outsiders)
         .with_nodes(role::CUTOFF, cut_off)
         .with_nodes(role::FAILING, failing)
         .with_nodes(role::UNCHECKED, unchecked)

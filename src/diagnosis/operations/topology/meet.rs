@@ -136,6 +136,7 @@ pub fn decide(view: &ClusterView, guide: &Server, nodes: &[Server]) -> Decision 
     };
 
     let mut plan = Plan::new(summary, commands, ());
+    plan.introduced = nodes.iter().map(|node| node.target.clone()).collect();
     for (loser, winner) in view.owners().filter_map(|node| Some((node, find_winner(view, node)?))) {
         let keys = loser.keys().map_or("keys".to_owned(), format_keys);
         let text = format!(
@@ -164,6 +165,7 @@ pub fn decide_as_replicas(
     }
 
     let mut commands = Vec::new();
+    let mut risks = Vec::new();
     for node in nodes {
         match node.row_of(node.id) {
             Some(row) if row.primary == Some(primary.id) => continue,
@@ -175,17 +177,31 @@ pub fn decide_as_replicas(
             }
         }
         commands.push(NodeCommand::new(&node.target, "CLUSTER REPLICATE").with(primary.id));
+        if has_failed_to_save(view, node.id) {
+            risks.push(format!(
+                "The last save of {node} has failed, so as a replica it would exit at the first write. Repair its disk, and run \
+                 `repair save {node}` first."
+            ));
+        }
     }
 
     let summary = format!("CLUSTER REPLICATE makes {} copy {primary}.", list_nodes(nodes));
-    match decide(view, primary, nodes) {
-        Ok(plan) => Ok(Plan { summary: format!("{} {summary}", plan.summary), ..plan }),
+    let mut plan = match decide(view, primary, nodes) {
+        Ok(plan) => Plan { summary: format!("{} {summary}", plan.summary), ..plan },
         Err(Stop::Done(_)) if commands.is_empty() => {
-            Err(Stop::Done(format!("{primary} has {} as a replica.", list_nodes(nodes))))
+            return Err(Stop::Done(format!("{primary} has {} as a replica.", list_nodes(nodes))));
         }
-        Err(Stop::Done(_)) => Ok(Plan::new(summary, commands, ())),
-        Err(stop) => Err(stop),
-    }
+        Err(Stop::Done(_)) => Plan::new(summary, commands, ()),
+        Err(stop) => return Err(stop),
+    };
+    plan.risks.extend(risks);
+    Ok(plan)
+}
+
+/// Whether the last save of a server has failed. The server need not be a member.
+fn has_failed_to_save(view: &ClusterView, id: NodeId) -> bool {
+    let is_failing_outsider = view.non_members.iter().any(|node| node.id == id && node.has_failed_to_save);
+    is_failing_outsider || view.member(id).is_some_and(Member::has_failed_to_save)
 }
 
 /// Succeeds unless meeting a node would merge two clusters, or make a primary delete its keys.

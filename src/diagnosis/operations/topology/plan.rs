@@ -33,6 +33,8 @@ pub struct Plan<T = ()> {
     pub cautions: Vec<String>,
     /// The harms that the flags of the call do not acknowledge. The call is refused because of them, unless it has `--accept-risk`.
     pub risks: Vec<String>,
+    /// The servers that the commands introduce to other nodes. They need not be members of the cluster.
+    pub introduced: Vec<Target>,
     /// The key facts that the person confirms, such as the new owner of slots. If a later poll gives other terms, the operation stops.
     pub terms: T,
 }
@@ -40,7 +42,25 @@ pub struct Plan<T = ()> {
 impl<T> Plan<T> {
     /// Creates a plan without cautions and risks.
     pub(crate) fn new(summary: String, commands: Vec<NodeCommand>, terms: T) -> Self {
-        Self { summary, commands, cautions: Vec::new(), risks: Vec::new(), terms }
+        Self { summary, commands, cautions: Vec::new(), risks: Vec::new(), introduced: Vec::new(), terms }
+    }
+
+    /// Lists the servers whose last save has failed, and that this plan makes write their `nodes.conf`. They exit if they cannot. A
+    /// `CLUSTER` command changes the topology, and each member writes that change to its file.
+    pub fn list_doubtful_disks(&self, view: &ClusterView) -> Vec<Target> {
+        if self.commands.iter().all(|command| command.words[0] != "CLUSTER") {
+            return Vec::new();
+        }
+
+        let members = view.members.iter().filter(|node| node.has_failed_to_save());
+        let mut servers = Vec::from_iter(members.filter_map(Member::replies_at).cloned());
+        for node in view.non_members.iter().filter(|node| node.has_failed_to_save) {
+            let gets_command = self.commands.iter().any(|command| command.target == node.target);
+            if gets_command || self.introduced.contains(&node.target) {
+                servers.push(node.target.clone());
+            }
+        }
+        servers
     }
 
     /// Builds the text that the person confirms, with at most `limit` different commands.

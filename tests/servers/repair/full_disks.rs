@@ -1,0 +1,92 @@
+//! A server exits if it cannot write its `nodes.conf`. No operation may make it write that file while its disk is failing.
+
+use super::harness::{Operator, await_info, boot, count_keys};
+use super::orphans::boot_with_orphans;
+use crate::common::real_servers::{Cluster, id};
+
+/// The files that a node cannot write while its disk is broken.
+const FILES: [&str; 2] = ["dump.rdb", "nodes.conf"];
+
+/// Puts directories in place of the files of a node, and lets a save fail.
+fn break_disk(cluster: &Cluster, node: &str) {
+    for name in FILES {
+        let file = cluster.file(node, name);
+        std::fs::remove_file(&file).unwrap_or_default();
+        std::fs::create_dir(&file).unwrap();
+    }
+
+    cluster.cli(node, &["BGSAVE"]);
+    await_info(cluster, node, "rdb_last_bgsave_status", "err");
+}
+
+/// Removes the directories again. The node still reports that its last save has failed.
+fn repair_disk(cluster: &Cluster, node: &str) {
+    for name in FILES {
+        std::fs::remove_dir(cluster.file(node, name)).unwrap();
+    }
+}
+
+#[test]
+fn server_with_a_broken_disk_does_not_join() {
+    skip_without_server!();
+    let mut cluster = boot(Cluster::of(3, 0));
+    let new = cluster.add();
+    let operator = Operator::new();
+    let call = format!("meet {} {new} --yes", cluster.primary(0));
+    break_disk(&cluster, &new);
+
+    operator.run(&call).expect(1, &format!("{new} cannot save its nodes.conf"));
+    assert_eq!(cluster.cli(&new, &["PING"]), "PONG");
+
+    repair_disk(&cluster, &new);
+    operator.run(&call).expect(0, &format!("{new}> CLUSTER SAVECONFIG"));
+}
+
+#[test]
+fn server_becomes_a_replica_only_after_a_successful_save() {
+    skip_without_server!();
+    let mut cluster = boot(Cluster::of(3, 0));
+    let new = cluster.add();
+    let guide = cluster.primary(0);
+    let operator = Operator::new();
+    let call = format!("meet {guide} {new} --as-replica --yes");
+    break_disk(&cluster, &new);
+    repair_disk(&cluster, &new);
+
+    operator.run(&call).expect(1, &format!("run `repair save {new}` first"));
+
+    operator.run(&format!("save {new} --seed {guide} --yes")).expect(0, "has written its RDB file");
+    operator.run(&call).expect(0, "as a replica");
+}
+
+#[test]
+fn topology_stays_while_any_member_has_a_broken_disk() {
+    skip_without_server!();
+    let mut cluster = boot(Cluster::of(3, 0));
+    let new = cluster.add();
+    let guide = cluster.primary(0);
+    let bystander = cluster.primary(1);
+    let operator = Operator::new();
+    break_disk(&cluster, bystander);
+
+    operator
+        .run(&format!("meet {guide} {new} --yes"))
+        .expect(1, &format!("{bystander} cannot save its nodes.conf"));
+
+    assert_eq!(cluster.cli(bystander, &["PING"]), "PONG");
+    assert!(!cluster.cli(guide, &["CLUSTER", "NODES"]).contains(&id(&cluster, &new)));
+}
+
+#[test]
+fn orphaned_keys_are_not_read_from_a_node_with_a_broken_disk() {
+    skip_without_server!();
+    let cluster = boot_with_orphans();
+    let node = cluster.primary(0);
+    let operator = Operator::new();
+    break_disk(&cluster, node);
+
+    for call in [format!("save {node} keys --yes"), format!("move-orphans {node} --yes")] {
+        operator.run(&call).expect(1, "repair its disk first");
+        assert_eq!(count_keys(&cluster, node), 55);
+    }
+}
