@@ -204,17 +204,13 @@ impl Progress {
         }
     }
 
-    /// Returns the primaries that a node may replicate when it is back, taking earlier promotions into account. If the shard of a former
-    /// primary is not known, as on servers without shard ids, these are all replying owners that were promoted, or else all replying
-    /// owners.
+    /// Returns the primaries that a node may replicate when it is back, taking earlier promotions into account.
     pub(super) fn find_next_primaries<'a>(&self, node: &'a Member, view: &'a ClusterView) -> Vec<&'a Member> {
         let followed = std::iter::successors(Some(node), |node| view.primary_of(node));
         let mut candidates = followed.take(view.members.len()).filter(|node| node.owns_slots());
         let Some(owner) = candidates.next().or_else(|| view.owners().find(|owner| owner.shard == node.shard))
         else {
-            let (promoted, others): (Vec<_>, Vec<_>) =
-                view.owners().filter(|owner| owner.is_up()).partition(|owner| owner.was_promoted());
-            return if promoted.is_empty() { others } else { promoted };
+            return guess_next_primaries(node, view);
         };
 
         let successor = view.followers(owner.id).find(|replica| self.promoted.contains(&replica.id));
@@ -233,6 +229,23 @@ impl Progress {
     pub(super) fn is_running(&self, node: &Member, view: &ClusterView) -> bool {
         view.is_running(node) || self.returned.contains(&node.id)
     }
+}
+
+/// Returns the primaries that a node may replicate if no owner is known to be in its shard, as on servers without shard ids. These are the
+/// replying owners that were promoted, or else all replying owners.
+fn guess_next_primaries<'a>(node: &Member, view: &'a ClusterView) -> Vec<&'a Member> {
+    let mut owners = Vec::from_iter(view.owners().filter(|owner| owner.is_up()));
+
+    // A replica leaves its primary only for a node that has taken slots from that primary. Its own node table shows these slots.
+    let own_primary = node.own_row().and_then(|row| node.row_of(row.primary?));
+    if let Some(primary) = own_primary {
+        owners.retain(|owner| !owner.slots.is_disjoint(&primary.slots));
+    }
+
+    if owners.iter().any(|owner| owner.was_promoted()) {
+        owners.retain(|owner| owner.was_promoted());
+    }
+    owners
 }
 
 pub(super) struct Call<'a> {

@@ -411,7 +411,12 @@ impl<'a> StepList<'a> {
             return false;
         }
 
-        self.progress.find_next_primaries(node, self.view).iter().all(|primary| {
+        let primaries = self.progress.find_next_primaries(node, self.view);
+        if primaries.is_empty() {
+            return false;
+        }
+
+        primaries.iter().all(|primary| {
             let stays_down = matches!(template.endangers, Endangered::Nodes(_))
                 && !node.owns_slots()
                 && !self.progress.is_running(primary, self.view)

@@ -286,3 +286,15 @@ fn replica_of_a_replica_is_saved_before_the_primary_starts() {
 
     assert!(steps[1].starts_with(&format!("Save `{}` to disk", cluster.address("last"))), "{steps:#?}");
 }
+
+#[test]
+fn other_shards_get_no_hold_for_a_replica_whose_slots_are_unassigned() {
+    let cut_off = with_rdb_files().unassign(0..=5460).split(&["r1"]).link("r1", Link::Down { seconds: 30 });
+
+    let checked = analyze(&failed(cut_off, "m1"));
+
+    assert_eq!(checked.finding(CHECK).situation, "replica_of_a_replica_has_the_keys");
+    let steps = checked.shown_steps(CHECK);
+    assert!(steps[0].starts_with("Save `10.0.0.4:6379`"), "{steps:#?}");
+    assert!(steps.iter().all(|step| !step.contains("hold back")), "{steps:#?}");
+}
