@@ -177,17 +177,31 @@ fn rank_tables(snapshots: &[Arc<NodeSnapshot>]) -> Vec<Vec<(&Target, &ClusterNod
     groups
 }
 
+/// The rows from which a member is built.
+struct MemberRows<'a> {
+    /// The node's own row, or else that of the most reliable table which lists the node.
+    best: &'a NodeRow,
+    /// The row with the address of the node. It is the best row, unless only a less reliable table has an address.
+    with_address: &'a NodeRow,
+    /// Where the node has replied.
+    target: Option<&'a Target>,
+}
+
 /// All nodes that are in any node table. Handshakes are left out: their ids are random and last a second.
 fn list_members(
     translator: &AddressTranslator,
     snapshots: &[Arc<NodeSnapshot>],
     tables: &[Arc<NodeTable>],
 ) -> Vec<Member> {
-    let mut rows: BTreeMap<NodeId, (&NodeRow, Option<&Target>)> = BTreeMap::new();
+    let mut rows: BTreeMap<NodeId, MemberRows<'_>> = BTreeMap::new();
     for snapshot in snapshots {
         // What a node reports about itself has priority.
         if let Some(own) = snapshot.own_row() {
-            rows.entry(own.id).or_insert((own, Some(&snapshot.target)));
+            rows.entry(own.id).or_insert(MemberRows {
+                best: own,
+                with_address: own,
+                target: Some(&snapshot.target),
+            });
         }
     }
 
@@ -202,28 +216,23 @@ fn list_members(
     });
 
     for row in first.chain(others.map(|(row, _)| row)).filter(|row| !row.handshake) {
-        let (known_row, replied_at) = rows.entry(row.id).or_insert((row, None));
+        let known = rows.entry(row.id).or_insert(MemberRows { best: row, with_address: row, target: None });
         // One table may have lost an address that others still have: without it the node would never be queried again.
-        if known_row.address.is_none() && replied_at.is_none() {
-            *known_row = row;
+        if known.with_address.address.is_none() && known.target.is_none() {
+            known.with_address = row;
         }
     }
 
-    let mut members: Vec<Member> =
-        rows.into_values().map(|(row, target)| new_member(translator, row, target, tables)).collect();
+    let mut members: Vec<Member> = rows.values().map(|rows| new_member(translator, rows, tables)).collect();
     members.sort_by(|a, b| (&a.label, a.id).cmp(&(&b.label, b.id)));
     members
 }
 
-fn new_member(
-    translator: &AddressTranslator,
-    row: &NodeRow,
-    target: Option<&Target>,
-    tables: &[Arc<NodeTable>],
-) -> Member {
-    let mut announced_address = announced_address(translator, row, target);
-    let mut translated =
-        announced_address.as_ref().map(|address| translator.translate(address, row.hostname.as_deref()));
+fn new_member(translator: &AddressTranslator, rows: &MemberRows<'_>, tables: &[Arc<NodeTable>]) -> Member {
+    let MemberRows { best: row, with_address, target } = *rows;
+    let hostname = with_address.hostname.as_deref();
+    let mut announced_address = announced_address(translator, with_address, target);
+    let mut translated = announced_address.as_ref().map(|address| translator.translate(address, hostname));
 
     // A node that was restarted with another address still reports the old one until somebody introduces it again. Its peers
     // know the new one, and by then another node may have the old one.

@@ -8,6 +8,7 @@ use crate::checks::timeline::{Timeline, failed};
 use crate::common::scenario::{self, Analyzer, CheckedPoll, analyze, evidence};
 use crate::common::simulated_cluster::{Cluster, Link};
 use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
+use redis_cluster_exporter::model::slots::SlotSet;
 
 /// `m1` lost its files, and the node `new` replies at its address. The peers no longer have an address for the old id.
 fn with_lost_volume(primaries: u16, replicas: u16) -> Cluster {
@@ -73,6 +74,25 @@ fn slots_are_unassigned_when_most_node_tables_have_no_owner() {
     // A single node table is not enough.
     let forgotten_by_one = with_lost_volume(3, 1).forget("r2", "m1");
     assert_eq!(uncovered_slots(&analyze(&forgotten_by_one)), [("owner_gone", 5461)]);
+}
+
+/// A node that has joined later knows the owner only from gossip, which has no slots. It may have learned the old address, too.
+#[test]
+fn owner_keeps_its_slots_if_only_a_new_node_lists_it_without_them() {
+    let joined = failed(Cluster::healthy(3, 1), "m1").noaddr("m1").join("new");
+
+    for address in [None, Some(joined.address("m1"))] {
+        let cluster = joined.clone().told("new", "m1", |row| {
+            row.slots = SlotSet::new();
+            row.address.clone_from(&address);
+        });
+
+        let checked = analyze(&cluster);
+
+        let owner = checked.0.view.member(cluster.id("m1")).unwrap();
+        assert_eq!(owner.slots.len(), 5461, "{address:?}");
+        assert_eq!(owner.announced_address, address);
+    }
 }
 
 #[test]
