@@ -16,17 +16,24 @@ use crate::common::captures;
 
 /// A released key that findings no longer have, or not with that type.
 struct Exception {
-    version: &'static str,
+    /// The release that had the key; `None` if all had it.
+    version: Option<&'static str>,
     check: &'static str,
     /// The beginning of the path of the key.
     key: &'static str,
 }
 
-const EXCEPTIONS: [Exception; 2] = [
+const EXCEPTIONS: [Exception; 3] = [
     // This key was a list of nodes in 0.2.0, as its name says, and the text of one node in 0.3.0 by mistake. It is a list.
-    Exception { version: "0.3.0", check: "slots_uncovered", key: ".evidence.owners_with_a_script" },
+    Exception { version: Some("0.3.0"), check: "slots_uncovered", key: ".evidence.owners_with_a_script" },
     // The keys of `settings` are the names of the risky settings. A backlog that would exceed the dataset is not advised.
-    Exception { version: "0.2.0", check: "config_risky", key: ".evidence.settings.repl-backlog-size" },
+    Exception { version: Some("0.2.0"), check: "config_risky", key: ".evidence.settings.repl-backlog-size" },
+    // The keys of `slots` are the primaries. This ghost node is none: only one outdated node table assigns slots to it.
+    Exception {
+        version: None,
+        check: "slots_imbalanced",
+        key: ".evidence.slots.bb246175a6887b3c6dde42d084d8cb60a8670eb4",
+    },
 ];
 
 /// One line of `findings.jsonl`.
@@ -135,7 +142,9 @@ fn list_evidence<'a>(findings: impl IntoIterator<Item = &'a Finding>) -> BTreeSe
 
 fn is_excepted(version: &str, check: &str, lost: &str) -> bool {
     let mut exceptions = EXCEPTIONS.iter();
-    exceptions.any(|it| it.version == version && it.check == check && lost.starts_with(it.key))
+    exceptions.any(|it| {
+        it.version.is_none_or(|only| only == version) && it.check == check && lost.starts_with(it.key)
+    })
 }
 
 #[test]
