@@ -80,8 +80,8 @@ impl Incident {
         format!("{}{requests} {}", self.describe_shorter_harm(), self.describe_lost_keys())
     }
 
-    /// Whether requests may have timed out that the peak does not include. An estimated peak includes the requests that hung in a
-    /// stall.
+    /// Whether the highest share of failing requests may be too low, because the servers do not count the requests that time out in
+    /// a client. If that share is an estimate, it already includes the requests that hung in a stall.
     pub fn may_lack_timeouts(&self) -> bool {
         let Some(peak) = self.harm.peak else { return self.harm.may_have_timeouts };
         if peak.share >= 1.0 {

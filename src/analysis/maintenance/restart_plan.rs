@@ -136,7 +136,7 @@ pub(super) fn find_run_id(member: &Member) -> Option<&str> {
     run_id.filter(|id| !id.is_empty() && id.bytes().all(|byte| byte.is_ascii_alphanumeric()))
 }
 
-/// The seconds in which a node of the shard of this primary must be back.
+/// Returns the time limit in seconds for the restart of one node in the shard of `primary`. It grows with the memory that the primary uses.
 pub fn limit_restart(primary: &Member) -> u64 {
     scale_by_memory(RESTART_SECONDS, primary)
 }

@@ -74,7 +74,7 @@ impl Goal {
 /// Load of one slot, or of a whole node.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Load {
-    /// Number of slots: 1 for a slot.
+    /// The number of slots that the load belongs to: all slots of a node, or 1.
     pub slots: f64,
     /// Size of the keys in memory.
     pub bytes: f64,

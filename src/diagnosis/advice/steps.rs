@@ -15,7 +15,7 @@ use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::finding::{Finding, Placeholder, role, situation};
 use rce_cluster::model::shell_quote::quote_for_shell;
 
-/// The text of the last resort that replaces missing nodes, for runbooks without a last resort of their own.
+/// The default last resort, for runbooks that have none of their own. `GONE` is the placeholder for the missing nodes.
 const IF_NODE_STAYS_AWAY: &str = "If GONE never returns, remove it from the cluster and add a new replica.";
 
 /// The text of the step that replaces a `repair resync` which would be refused now.

@@ -283,7 +283,8 @@ impl NodeClient {
         commands: Commands<'_>,
         deadline: Deadline,
     ) -> Option<QueryResult> {
-        // With probes, the connection is never replaced to see a renewed certificate, because the probes see it.
+        // A renewed certificate shows only on a new connection, so this one is replaced while its certificate is about to expire. Probes
+        // open new connections anyway, and make that unnecessary.
         let certificate_seconds = if self.connector.has_probes() {
             0.0
         } else {

@@ -15,7 +15,8 @@ use rce_cluster::model::node_snapshot::NodeSnapshot;
 /// The field of INFO that each write raises, and that pings, expiries and evictions on a primary do not.
 pub(super) const CHANGES: &str = "rdb_changes_since_last_save";
 
-/// For each node, its replication id and the latest offsets between which no client has written.
+/// Remembers for each node the newest part of its replication stream that has no writes of clients. That part is stored as a
+/// replication id and a range of offsets.
 #[derive(Clone, Debug, Default)]
 pub struct ClientWrites {
     without_writes: BTreeMap<NodeId, (Arc<str>, RangeInclusive<u64>)>,

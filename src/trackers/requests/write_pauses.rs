@@ -33,7 +33,8 @@ const LIST_INTERVAL: Duration = Duration::from_secs(30);
 /// Time until a refused list is tried again. The server logs every refusal.
 const RETRY_AFTER_REFUSAL: Duration = Duration::from_secs(3600);
 
-/// After this many lists in a row without a pause, all blocked clients count as workers, even those that the lists do not show.
+/// Limits in how many polls in a row a node gets CLIENT LIST. INFO can count more blocked clients than the list shows a moment later. If
+/// this many lists have shown no pause, the number from INFO is accepted as the number of workers.
 const MAX_LISTS_IN_A_ROW: u32 = 3;
 
 /// How long a pause goes on without a paused client, if nothing is written: clients time out, and wait before they try again.

@@ -87,9 +87,10 @@ fn find_ended_cause(
     (!is_present).then_some(code)
 }
 
-/// Returns the check with this `code`, which a finding names as its cause, if that check may hold back an alert of this `severity`. It must
-/// be at least as urgent, and older rules must have an alert for it. The exporter handles such causes itself, because Alertmanager cannot
-/// inhibit by a cause that only some findings of a check have.
+/// Looks up the check that a finding names as its cause. Returns `None` if that check must not hold back the finding's alert: if it is
+/// less urgent than `severity`, or if it is so new that the alert rules of an older release would send nothing for it.
+///
+/// The exporter handles named causes itself, because Alertmanager cannot inhibit by a cause that only some findings of a check have.
 fn find_named_cause(checks: &AlertsByCheck, code: &str, severity: Severity) -> Option<&'static Check> {
     let cause = find_check(code)?;
     let is_as_urgent = checks.get(cause.code)?.severity? <= severity;

@@ -246,7 +246,7 @@ impl Check {
         self.runbook.split_once("\n## Steps\n").map_or("", |(_, templates)| templates)
     }
 
-    /// The part of the check's runbook that is written for people.
+    /// The check's runbook without its section `Steps`, which holds the templates that the exporter fills in.
     pub(crate) fn runbook_without_templates(&self) -> &'static str {
         self.runbook.split_once("\n## Steps\n").map_or(self.runbook, |(page, _)| page)
     }

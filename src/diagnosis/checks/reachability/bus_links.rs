@@ -18,7 +18,7 @@ pub(super) fn find_lost_bus_links<'a>(context: &Context<'a>) -> BTreeMap<NodeId,
         .filter(|node| node.is_up() && node.duplicate.is_none());
     let mut lost = live.map(|node| (node.id, Vec::new())).collect_vec();
 
-    // A peer that is cut off or loading has no link to anybody, which is a finding about that peer.
+    // Peers that have failed or are loading are skipped. They lack links to all nodes, so the fault is their own.
     for peer in context.view.members.iter().filter(|peer| !peer.is_failed) {
         let Some(reply) =
             peer.cluster_nodes().filter(|it| !it.disconnected_peers.is_empty() && !peer.is_loading())

@@ -91,8 +91,8 @@ fn evaluate_check(check: &Check, context: &Context<'_>) -> CheckState {
     }
 }
 
-/// For a check that needs two polls in a row, returns why it is unknown instead of clear: this poll alone shows a problem, and a node did
-/// not reply in the previous poll.
+/// Some checks report a problem only if two polls in a row show it. If this poll shows one, and a node did not reply in the previous poll,
+/// such a check is unknown instead of clear. Returns the reason in that case.
 fn find_unconfirmed_problem(check: &Check, context: &Context<'_>) -> Option<String> {
     let last = context.previous.view.as_ref()?;
     let node = context

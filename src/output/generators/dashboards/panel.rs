@@ -152,7 +152,7 @@ impl Panel {
         self
     }
 
-    /// Adds a query with one series for each node, and shows their names.
+    /// Adds a query that returns one series for each node. The legend shows the names of the nodes.
     pub(super) fn nodes(self, query: impl AsRef<str>) -> Self {
         self.series("{{name}}", format!("({}) {WITH_NAME}", query.as_ref()))
     }
