@@ -197,7 +197,7 @@ impl Browser {
     }
 
     /// Moves the mouse to the middle of an element, and returns that position.
-    pub fn point(&self, selector: &str) -> [Json; 2] {
+    pub fn point_at(&self, selector: &str) -> [Json; 2] {
         let mut middle = self.eval(&format!(
             "(() => {{ const element = document.querySelector({selector:?}); \
              element.scrollIntoView({{ block: 'center' }}); const box = element.getBoundingClientRect(); \
@@ -223,7 +223,7 @@ impl Browser {
     }
 
     fn send_button(&self, kind: &str, selector: &str) {
-        let [x, y] = self.point(selector);
+        let [x, y] = self.point_at(selector);
         let event = json!({ "type": kind, "x": x, "y": y, "button": "left", "clickCount": 1 });
         self.call("Input.dispatchMouseEvent", &event);
     }
@@ -251,7 +251,7 @@ impl Browser {
     }
 
     /// Sets the size of the window and its colour scheme.
-    pub fn look(&self, width: u32, height: u32, dark: bool) {
+    pub fn set_window(&self, width: u32, height: u32, dark: bool) {
         let metrics =
             json!({ "width": width, "height": height, "deviceScaleFactor": 1, "mobile": width < 600 });
         self.call("Emulation.setDeviceMetricsOverride", &metrics);
@@ -262,12 +262,12 @@ impl Browser {
     }
 
     /// Enables or disables JavaScript.
-    pub fn scripts(&self, run: bool) {
+    pub fn allow_scripts(&self, run: bool) {
         self.call("Emulation.setScriptExecutionDisabled", &json!({ "value": !run }));
     }
 
     /// A screenshot from the top of the first element to the top of the second, at most `most` pixels high.
-    pub fn picture(&self, from: &str, to: &str, most: u32) -> Vec<u8> {
+    pub fn take_screenshot(&self, from: &str, to: &str, most: u32) -> Vec<u8> {
         let place = self.eval(&format!(
             "(() => {{ scrollTo(0, 0); const top = (selector) => \
              document.querySelector(selector)?.getBoundingClientRect().top ?? document.documentElement.scrollHeight; \
@@ -282,12 +282,12 @@ impl Browser {
     }
 
     /// Discards the errors reported so far: the test caused them.
-    pub fn forgive(&self) {
+    pub fn discard_errors(&self) {
         self.complaints.take();
     }
 
     /// Fails if the audit script finds a problem, or if the browser has reported an error since the page was opened.
-    pub fn is_sound(&self, what: &str) {
+    pub fn assert_no_problems(&self, what: &str) {
         let faults = self.eval(AUDIT);
         assert_eq!(faults, json!([]), "{what}: {faults:#}");
 

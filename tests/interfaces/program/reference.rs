@@ -7,6 +7,9 @@ use crate::common::tools::run;
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_redis-cluster-exporter");
 
+/// The width of the terminal.
+const COLUMNS: usize = 100;
+
 /// The exit code and all output of `checks` with this configuration.
 fn run_checks(config: &str, flags: &[&str]) -> (i32, String) {
     let file = tempfile::NamedTempFile::new().unwrap();
@@ -65,14 +68,25 @@ fn terminal_gets_plain_text_of_its_width_and_a_pipe_gets_markdown() {
         ("metrics", "metrics", "\nrediscluster_up\n    Type: gauge"),
     ] {
         let markdown = fs::read_to_string(format!("docs/reference/{page}.md")).unwrap();
-        assert!(run(PROGRAM, &[command]) == markdown, "{command}");
 
-        let line = format!("stty cols 100; '{PROGRAM}' {command}");
-        let text = run("script", &["-qec", &line, "/dev/null"]).replace('\r', "");
-        assert!(text.contains(wanted), "{text:.3000}");
-        assert_eq!(["<br>", "<!--", "](", "|---", "`"].into_iter().find(|mark| text.contains(mark)), None);
-        // A block of code is not broken.
-        let is_code = |line: &str| markdown.contains(&format!("\n{}\n", line.trim()));
-        assert_eq!(text.lines().find(|line| line.chars().count() > 100 && !is_code(line)), None);
+        let in_pipe = run(PROGRAM, &[command]);
+        let in_terminal = run_in_terminal(command);
+
+        assert!(in_pipe == markdown, "{command}");
+        assert!(in_terminal.contains(wanted), "{in_terminal:.3000}");
+        for markup in ["<br>", "<!--", "](", "|---", "`"] {
+            assert!(!in_terminal.contains(markup), "{command}: {markup}");
+        }
+
+        // Only a line of code may be too wide, because it is printed as the Markdown has it.
+        for line in in_terminal.lines().filter(|line| line.chars().count() > COLUMNS) {
+            assert!(markdown.contains(&format!("\n{}\n", line.trim())), "{command}: {line}");
+        }
     }
+}
+
+/// Runs a command of the program in a pseudo-terminal, which `script` provides, and returns the output.
+fn run_in_terminal(command: &str) -> String {
+    let line = format!("stty cols {COLUMNS}; '{PROGRAM}' {command}");
+    run("script", &["-qec", &line, "/dev/null"]).replace('\r', "")
 }

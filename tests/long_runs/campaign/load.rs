@@ -60,11 +60,16 @@ impl LoadGenerator {
         Self { end, outcome, client: Some(client) }
     }
 
-    /// Number of commands sent so far, without the first keys, and the last reply to each that failed.
+    /// Counts the commands that were sent since `start` returned.
     #[allow(dead_code, reason = "only some test programs count them")]
-    pub(crate) fn sent_and_failures(&self) -> (u64, Vec<String>) {
-        let failures = self.outcome.failures.lock().expect("no panic while it is held").clone();
-        (self.outcome.sent.load(Ordering::Relaxed), failures)
+    pub(crate) fn count_sent(&self) -> u64 {
+        self.outcome.sent.load(Ordering::Relaxed)
+    }
+
+    /// Lists the last reply to each command that has failed.
+    #[allow(dead_code, reason = "only some test programs list them")]
+    pub(crate) fn list_failures(&self) -> Vec<String> {
+        self.outcome.failures.lock().expect("no panic while it is held").clone()
     }
 }
 

@@ -32,12 +32,20 @@ fn list_documented_scripts() -> Vec<(String, String)> {
 
 /// Each distinct text of a script: the documented one, and those that users have installed from released versions.
 fn list_versions(name: &str) -> BTreeSet<String> {
-    let documented = list_documented_scripts().into_iter().filter(|(other, _)| other == name);
-    let versions = std::fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released"));
-    let paths = versions.expect("versions").map(|it| it.expect("an entry").path().join("scripts").join(name));
-    let released = BTreeSet::from_iter(paths.filter_map(|path| std::fs::read_to_string(path).ok()));
-    assert!(!released.is_empty(), "no released version has {name}");
-    released.into_iter().chain(documented.map(|(_, script)| script)).collect()
+    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
+
+    let mut texts = BTreeSet::new();
+    for release in std::fs::read_dir(root.join("tests/released")).expect("releases") {
+        let path = release.expect("an entry").path().join("scripts").join(name);
+        if let Ok(text) = std::fs::read_to_string(path) {
+            texts.insert(text);
+        }
+    }
+    assert!(!texts.is_empty(), "no released version has {name}");
+
+    let documented = std::fs::read_to_string(root.join("deploy/scripts").join(name)).expect("a script");
+    texts.insert(documented);
+    texts
 }
 
 /// Whether every case is played, and not only the short form.
@@ -139,10 +147,11 @@ impl Observer {
     }
 }
 
-/// Prints a result, which the test runner would hide.
-fn report(what: &str, (sent, failures): &(u64, Vec<String>)) {
-    let mut out = std::io::stderr();
-    writeln!(out, "{what}: {} of {sent} commands failed", failures.len()).expect("stderr");
+/// Prints how many commands have failed. It writes to stderr itself, because the test runner hides the output of `eprintln!`.
+fn report(what: &str, load: &LoadGenerator) {
+    let failed = load.list_failures().len();
+    let sent = load.count_sent();
+    writeln!(std::io::stderr(), "{what}: {failed} of {sent} commands failed").expect("stderr");
 }
 
 pub(super) fn boot() -> Cluster {
@@ -172,12 +181,12 @@ fn restart_all_nodes(script: &str) {
 
     let restart = tools.path("restart-node");
     let output = tools.run("rolling-restart", &[cluster.primary(0), restart.to_str().expect("UTF-8")]);
-    let result = load.sent_and_failures();
-    report("planned restart", &result);
+    let failures = load.list_failures();
+    report("planned restart", &load);
     let problems = observer.problems();
 
     assert!(problems.is_empty(), "{problems:#?}\n{output}");
-    assert!(result.1.is_empty(), "failed commands: {:#?}\n{output}", result.1);
+    assert!(failures.is_empty(), "failed commands: {failures:#?}\n{output}");
     let are_new = cluster.nodes().iter().zip(&pids).all(|(node, pid)| cluster.pid(node) != *pid);
     assert!(are_new, "not every node was restarted\n{output}");
 
@@ -186,7 +195,7 @@ fn restart_all_nodes(script: &str) {
         for node in cluster.nodes() {
             tools.run("restart-node", &[node]);
         }
-        report("restart in the order of the addresses", &load.sent_and_failures());
+        report("restart in the order of the addresses", &load);
     }
 }
 

@@ -46,27 +46,26 @@ impl BrowserTest {
         self.browser.until("a refresh", &format!("{text} !== window.old"));
     }
 
-    /// Checks the open page in both colour schemes and in both sizes, and saves the wanted screenshots.
-    fn check_and_save(&self, name: &str, kept: &[&str]) {
+    /// Audits the open page in both colour schemes and in both sizes. With `SCREENSHOTS=all`, it also saves a screenshot of each.
+    fn audit(&self, name: &str) {
         for ((width, height), size) in [(DESKTOP, ""), (PHONE, "-phone")] {
             for (dark, scheme) in [(false, ""), (true, "-dark")] {
                 let name = format!("{name}{size}{scheme}");
-                self.browser.look(width, height, dark);
-                self.browser.is_sound(&name);
-                let suffix = format!("{size}{scheme}");
-                if screenshots() == "all" || kept.contains(&suffix.as_str()) {
+                self.browser.set_window(width, height, dark);
+                self.browser.assert_no_problems(&name);
+                if screenshots() == "all" {
                     self.save_screenshot(&name, "body", "footer + *");
                 }
             }
         }
-        self.browser.look(DESKTOP.0, DESKTOP.1, false);
+        self.browser.set_window(DESKTOP.0, DESKTOP.1, false);
     }
 
     /// Saves a screenshot from the top of the first element to the top of the second, if `SCREENSHOTS` is set.
     fn save_screenshot(&self, name: &str, from: &str, to: &str) {
         if !screenshots().is_empty() {
             let file = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("docs/images/{name}.webp"));
-            std::fs::write(file, self.browser.picture(from, to, MAX_HEIGHT)).expect("written");
+            std::fs::write(file, self.browser.take_screenshot(from, to, MAX_HEIGHT)).expect("written");
         }
     }
 }
@@ -82,9 +81,11 @@ fn findings_are_visible_and_their_commands_can_be_copied() {
         return;
     }
     let Some(browser) = Browser::start() else { return };
+
     let cluster = Cluster::of(3, 1).node_timeout_ms(2000).boot();
     let small = Cluster::of(1, 0).boot();
     let bus = BusRelays::start(&cluster);
+
     for (n, node) in (0..300).zip(cluster.nodes().iter().take(3).cycle()) {
         // Each key belongs to one primary; the other two reject it.
         cluster.cli(node, &["SET", &format!("key:{n}"), "value"]);
@@ -100,20 +101,20 @@ fn findings_are_visible_and_their_commands_can_be_copied() {
         yaml += &format!("  - {{ name: {name}, seeds: [\"{seed}\"] }}\n");
     }
     let stage = BrowserTest { browser, exporter: Exporter::with_file(&yaml) };
-    stage.browser.look(DESKTOP.0, DESKTOP.1, false);
+    stage.browser.set_window(DESKTOP.0, DESKTOP.1, false);
 
-    healthy(&stage);
-    open_slot(&stage, &cluster);
-    hung_node(&stage, &cluster);
-    split_brain(&stage, &cluster, &bus);
-    incident(&stage);
-    keyboard(&stage);
-    without_scripts(&stage);
-    large_pages(&stage);
-    stopped_exporter(stage);
+    check_healthy_cluster(&stage);
+    check_open_slot(&stage, &cluster);
+    check_hung_node(&stage, &cluster);
+    check_split_brain(&stage, &cluster, &bus);
+    check_incident(&stage);
+    check_keyboard(&stage);
+    check_without_scripts(&stage);
+    check_large_pages(&stage);
+    check_stopped_exporter(stage);
 }
 
-fn healthy(stage: &BrowserTest) {
+fn check_healthy_cluster(stage: &BrowserTest) {
     let browser = &stage.browser;
     stage.open("/");
     browser.until(
@@ -131,24 +132,25 @@ fn healthy(stage: &BrowserTest) {
 
     assert_eq!(browser.eval("document.querySelectorAll('.matrix td.ok').length"), 36);
     await_that("the slots below the mouse are named", || {
-        browser.point("#verdict");
-        browser.point("#slots path");
+        browser.point_at("#verdict");
+        browser.point_at("#slots path");
         browser.text("#slot-info").starts_with("slots 0-5460")
     });
-    stage.check_and_save("page-healthy", &[]);
+    stage.audit("page-healthy");
 
     // A path with the name of an unknown cluster.
     stage.open("/clusters/nobody");
     assert!(browser.text("body").starts_with("404"));
-    browser.forgive();
+    browser.discard_errors();
 }
 
-fn open_slot(stage: &BrowserTest, cluster: &Cluster) {
+fn check_open_slot(stage: &BrowserTest, cluster: &Cluster) {
     let source = cluster.primary(0);
     let target = cluster.primary(1);
     let source_id = id(cluster, source);
     let target_id = id(cluster, target);
     stage.open("/clusters/orders");
+    // A reload of the page would delete this variable.
     stage.browser.eval("window.same = true");
 
     assert_eq!(cluster.cli(target, &["CLUSTER", "SETSLOT", "42", "IMPORTING", &source_id]), "OK");
@@ -157,7 +159,7 @@ fn open_slot(stage: &BrowserTest, cluster: &Cluster) {
     let is_shown = "document.querySelector('.map .open path') && window.same";
     stage.browser.until("the open slot, without a reload", is_shown);
     assert!(stage.browser.text("#slots").contains(&format!("migrating from {source} to {target}")));
-    stage.check_and_save("page-open-slot", &[]);
+    stage.audit("page-open-slot");
 
     for node in [target, source] {
         assert_eq!(cluster.cli(node, &["CLUSTER", "SETSLOT", "42", "STABLE"]), "OK");
@@ -165,7 +167,7 @@ fn open_slot(stage: &BrowserTest, cluster: &Cluster) {
     stage.browser.until("the slot is closed", "!document.querySelector('.map .open')");
 }
 
-fn hung_node(stage: &BrowserTest, cluster: &Cluster) {
+fn check_hung_node(stage: &BrowserTest, cluster: &Cluster) {
     let node = cluster.replica(2);
     stage.open("/clusters/orders");
 
@@ -175,14 +177,14 @@ fn hung_node(stage: &BrowserTest, cluster: &Cluster) {
     let views = stage.browser.text("#views");
     assert!(views.contains(&format!("{node}\tunreachable: no complete reply within 900 ms")), "{views}");
     assert!(stage.browser.text("#shards").contains("unreachable: timeout"));
-    stage.check_and_save("page-hung-node", &[]);
+    stage.audit("page-hung-node");
 
     cluster.resume(node);
     let is_gone = "!document.querySelector('.matrix .silent, .matrix .failed')";
     stage.browser.until("the node replies again", is_gone);
 }
 
-fn split_brain(stage: &BrowserTest, cluster: &Cluster, bus: &BusRelays) {
+fn check_split_brain(stage: &BrowserTest, cluster: &Cluster, bus: &BusRelays) {
     let browser = &stage.browser;
     let cut = cluster.primary(0);
     let candidate = cluster.replica(0);
@@ -196,6 +198,7 @@ fn split_brain(stage: &BrowserTest, cluster: &Cluster, bus: &BusRelays) {
     bus.isolate(&[cut]);
 
     stage.wait_for_finding("split_brain");
+    // The hash tag puts the key into slot 0.
     await_that("the isolated primary accepts writes", || {
         cluster.cli(cut, &["SET", "{06S}split", "x"]) == "OK"
     });
@@ -235,9 +238,9 @@ fn split_brain(stage: &BrowserTest, cluster: &Cluster, bus: &BusRelays) {
         "the button is as before",
         &format!("!document.querySelector({button:?}).innerText.startsWith('Copied')"),
     );
-    stage.check_and_save("page-split-brain", &[]);
+    stage.audit("page-split-brain");
 
-    browser.look(PHONE.0, PHONE.1, false);
+    browser.set_window(PHONE.0, PHONE.1, false);
     let bottom = format!("document.querySelector({button:?}).getBoundingClientRect().bottom + scrollY");
     assert!(browser.eval(&bottom).as_f64().unwrap() < PHONE.1.into(), "the first command needs scrolling");
 
@@ -245,33 +248,34 @@ fn split_brain(stage: &BrowserTest, cluster: &Cluster, bus: &BusRelays) {
     stage.wait_for_finding("split_brain");
     assert!(!browser.text("#findings").contains("--config.file"), "{}", browser.text("#findings"));
     stage.save_screenshot("page-split-brain-phone", "body", "#check-split_brain li + li");
-    browser.look(DESKTOP.0, DESKTOP.1, false);
+    browser.set_window(DESKTOP.0, DESKTOP.1, false);
     stage.save_screenshot("page-split-brain", "body", "#check-split_brain + *");
     stage.save_screenshot("page-split-brain-views", "#slots", "#shards");
 
     stage.open("/");
-    stage.check_and_save("page-fleet", &[""]);
+    stage.audit("page-fleet");
+    stage.save_screenshot("page-fleet", "body", "footer + *");
 
     stage.open("/clusters/orders");
     browser.click("#check-split_brain a.runbook");
     browser.until("the runbook", "location.pathname === '/runbooks/split_brain'");
     browser.until("its text", "document.body?.innerText.includes('Common mistakes') === true");
-    stage.check_and_save("page-runbook", &[]);
+    stage.audit("page-runbook");
 }
 
 /// The split brain is an incident as soon as its alert is due.
-fn incident(stage: &BrowserTest) {
+fn check_incident(stage: &BrowserTest) {
     let browser = &stage.browser;
     stage.open("/clusters/orders");
     browser.until("the incident is listed", "document.querySelector('.incident')");
     // The findings above the incident change their height from poll to poll, so a click could miss.
     browser.eval("document.querySelector('.incident').open = true");
-    stage.check_and_save("page-incidents", &[]);
+    stage.audit("page-incidents");
 
     let path = browser.eval("document.querySelector('.incident a').pathname");
     stage.open(path.as_str().unwrap());
     assert!(browser.text("#timeline-1").contains("split_brain: Split brain"), "{}", browser.text("body"));
-    stage.check_and_save("page-open-incident", &[]);
+    stage.audit("page-open-incident");
 
     browser.eval("document.querySelector('#markdown button').focus()");
     browser.press("Enter");
@@ -280,7 +284,7 @@ fn incident(stage: &BrowserTest) {
 }
 
 /// Simulated clusters of 12 and 100 nodes whose last shard has failed, and as many clusters on the start page.
-fn large_pages(stage: &BrowserTest) {
+fn check_large_pages(stage: &BrowserTest) {
     // This page has the stylesheet, and does not refresh.
     stage.open("/runbooks");
     let long_name = Address::new("orders-leader-5.orders-leader-headless.production.svc.cluster.local", 6379);
@@ -306,14 +310,14 @@ fn large_pages(stage: &BrowserTest) {
             let page = format!("new DOMParser().parseFromString({}, 'text/html')", serde_json::json!(html));
             stage.browser.eval(&format!("document.body.replaceWith({page}.body)"));
 
-            stage.check_and_save(&format!("page-{size}-{name}"), &[]);
+            stage.audit(&format!("page-{size}-{name}"));
             let height = stage.browser.eval("document.body.scrollHeight").as_u64().unwrap();
             assert!(height < 5800, "{size} {name}: {height} px");
         }
     }
 }
 
-fn keyboard(stage: &BrowserTest) {
+fn check_keyboard(stage: &BrowserTest) {
     let browser = &stage.browser;
     stage.open("/clusters/orders");
 
@@ -340,19 +344,19 @@ fn keyboard(stage: &BrowserTest) {
     assert_eq!(command, browser.clipboard());
 }
 
-fn without_scripts(stage: &BrowserTest) {
+fn check_without_scripts(stage: &BrowserTest) {
     let browser = &stage.browser;
-    browser.scripts(false);
+    browser.allow_scripts(false);
     stage.open("/clusters/orders");
 
     assert!(browser.text("#check-split_brain").contains("repair save"));
     assert_eq!(browser.eval("getComputedStyle(document.querySelector('button.copy')).display"), "none");
     assert_eq!(browser.eval("document.querySelector('meta[http-equiv=refresh]')?.content"), "30");
 
-    browser.scripts(true);
+    browser.allow_scripts(true);
 }
 
-fn stopped_exporter(stage: BrowserTest) {
+fn check_stopped_exporter(stage: BrowserTest) {
     let BrowserTest { browser, exporter } = stage;
     browser.open(&format!("http://{}/clusters/orders", exporter.address));
 

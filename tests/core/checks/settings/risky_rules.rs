@@ -22,6 +22,7 @@ fn read_limits(ignored: &str) -> Result<Limits, String> {
     loaded.map(|config| config.clusters[0].limits.clone()).map_err(|errors| errors.to_string())
 }
 
+/// Polls the cluster several times, with this value of `ignored_risky_settings`. Returns the last result.
 fn poll(cluster: &Cluster, ignored: &str, polls: u32) -> CheckedPoll {
     let mut analyzer = Analyzer::new();
     analyzer.setup.limits = read_limits(ignored).unwrap();
@@ -99,9 +100,15 @@ fn unknown_rule_is_an_error_that_lists_the_documented_rules() {
 
     let (_, wanted) =
         error.split_once("\"node-timeout\" is no rule of config_risky: wanted one of ").expect(&error);
-    let (_, section) =
-        include_str!("../../../../docs/reference/alerts.md").split_once("## Risky settings\n").unwrap();
-    let rows = section.split("\n#").next().unwrap().lines().filter(|line| line.starts_with("| `"));
-    let documented: Vec<&str> = rows.filter_map(|row| row.split('`').nth(1)).collect();
-    assert_eq!(wanted.lines().next().unwrap(), documented.join(", "));
+    assert_eq!(wanted.lines().next().unwrap(), list_documented_rules().join(", "));
+}
+
+/// Lists the names in the first column of the table of risky settings in the reference.
+fn list_documented_rules() -> Vec<&'static str> {
+    let page = include_str!("../../../../docs/reference/alerts.md");
+    let (_, from_heading) = page.split_once("## Risky settings\n").unwrap();
+    let section = from_heading.split("\n#").next().unwrap();
+
+    let rows = section.lines().filter(|line| line.starts_with("| `"));
+    rows.filter_map(|row| row.split('`').nth(1)).collect()
 }
