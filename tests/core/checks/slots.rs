@@ -5,4 +5,5 @@ mod ownership;
 mod remaining_copies;
 mod service_gaps;
 mod silent_owners;
+mod two_claims;
 mod unflagged_owners;

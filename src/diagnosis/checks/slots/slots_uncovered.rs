@@ -127,7 +127,7 @@ fn may_be_unresponsive(view: &ClusterView, owner: &Member) -> bool {
 /// One finding for each owner of these slots, and one for the slots without an owner.
 fn build_findings(context: &Context<'_>, reason: &'static str, mut slots: SlotSet) -> Vec<Finding> {
     let mut findings = Vec::new();
-    for owner in context.view.owners() {
+    for owner in rank_owners(context.view) {
         let Some(owned) = owner.slots.intersection(&slots).non_empty() else { continue };
         let finding = match reason {
             // This owner is left to `connections_refused`: it still serves its clients, and only the exporter cannot connect again.
@@ -138,7 +138,9 @@ fn build_findings(context: &Context<'_>, reason: &'static str, mut slots: SlotSe
                 slots = slots.difference(&owned);
                 continue;
             }
-            "owner_gone" if !context.view.is_pasted => owner_gone::build_finding(context, owner, &owned),
+            "owner_gone" if !context.view.is_pasted && !owner.is_up() => {
+                owner_gone::build_finding(context, owner, &owned)
+            }
             "unassigned" if owner.is_up() && owner_forgotten::is_forgotten(context, owner) => {
                 owner_forgotten::build_finding(context, owner, &owned)
             }
@@ -158,6 +160,12 @@ fn build_findings(context: &Context<'_>, reason: &'static str, mut slots: SlotSe
         findings.push(finding);
     }
     findings
+}
+
+/// Lists the owners that reply before those that do not. If two owners claim a slot, its finding is about the first one: a node that
+/// replies only needs its network back, and the start of its rival could cause a split brain.
+fn rank_owners(view: &ClusterView) -> Vec<&Member> {
+    view.owners().sorted_by_key(|owner| !owner.is_up()).collect()
 }
 
 /// A finding about uncovered slots, with the parts that all reasons have in common.
@@ -274,7 +282,7 @@ fn describe_owner(context: &Context<'_>, reason: &str, owner: &Member) -> (&'sta
         return ("accepts connections and does not reply", "No peer flags it.".to_owned());
     }
 
-    let state = if reason == "owner_gone" {
+    let state = if reason == "owner_gone" && !owner.is_up() {
         "has no address in the node tables"
     } else if context.view.is_pasted {
         "is flagged as FAIL"

@@ -54,7 +54,7 @@ pub(super) fn add_remedy(
             .with_evidence("promoted_replica", &heir.label)
             .with_nodes("HEIR", [heir])
             .with_nodes(role::UNSAVED, [owner])
-            .with_word("SLOTS", owner.slots.to_argument())
+            .with_word("SLOTS", owner.slots.difference(&heir.slots).to_argument())
             .in_situation("slots_were_left_behind");
     }
 
