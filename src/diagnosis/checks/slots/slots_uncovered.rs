@@ -162,10 +162,11 @@ fn build_findings(context: &Context<'_>, reason: &'static str, mut slots: SlotSe
     findings
 }
 
-/// Lists the owners that reply before those that do not. If two owners claim a slot, its finding is about the first one: a node that
-/// replies only needs its network back, and the start of its rival could cause a split brain.
+/// Lists the owners that are loading, then the others that reply, and then the rest. If two owners claim a slot, its finding is about
+/// the first one. A node that loads serves without help, and one that replies only needs its network back. The start of its rival could
+/// cause a split brain.
 fn rank_owners(view: &ClusterView) -> Vec<&Member> {
-    view.owners().sorted_by_key(|owner| !owner.is_up()).collect()
+    view.owners().sorted_by_key(|owner| (!owner.is_loading(), !owner.is_up())).collect()
 }
 
 /// A finding about uncovered slots, with the parts that all reasons have in common.

@@ -1,4 +1,4 @@
-//! Two primaries claim the same slots, and neither serves them. The finding is about the one that replies, whatever their addresses are.
+//! Two primaries claim the same slots, and neither serves them. Their states choose the subject of the finding, not their addresses.
 
 use redis_cluster_exporter::advice::find_marked_steps;
 use redis_cluster_exporter::model::address::Address;
@@ -78,5 +78,25 @@ fn cut_off_replica_is_reconnected_before_it_gets_the_slots_that_it_did_not_take(
         assert!(steps[0].step.text.starts_with("Open the cluster bus ports"), "{steps:#?}");
         let assign = format!("repair assign 5001-5460 --to {host}:6379 --from 10.0.0.1:6379");
         assert!(steps[1].step.commands[0].line.contains(&assign), "{steps:#?}");
+    }
+}
+
+#[test]
+fn only_the_claimant_that_loads_is_said_to_load() {
+    for host in HOSTS {
+        let successor_is_cut_off = watch(host, |cluster| {
+            let cut_off = cluster.split(&["r1"]).claims("r1", 0..=5460);
+            cut_off.seen_by_all("r1", FailureFlag::Fail).loading("m1")
+        });
+        let former_primary_is_cut_off = watch(host, |cluster| {
+            let replaced = cluster.promote("r1").claims("m1", 0..=5460);
+            let cut_off = replaced.told("m1", "m1", |row| row.epoch = 1).split(&["m1"]);
+            cut_off.seen_by_all("m1", FailureFlag::Fail).loading("r1")
+        });
+
+        let summary = &successor_is_cut_off.finding(CHECK).summary;
+        assert!(summary.starts_with("10.0.0.1:6379 is still loading its dataset"), "{summary}");
+        let summary = &former_primary_is_cut_off.finding(CHECK).summary;
+        assert!(summary.starts_with(&format!("{host}:6379 is still loading its dataset")), "{summary}");
     }
 }
