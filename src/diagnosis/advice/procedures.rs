@@ -49,6 +49,9 @@ pub(super) const RESTORE_KEYS: &str = "restore-keys";
 /// The role of servers outside the cluster whose last save has failed.
 pub(super) const OUTSIDER: &str = "OUTSIDER";
 
+/// The role of a replica and its primary that change places in a handover.
+const SWAPPED: &str = "SWAPPED";
+
 pub(super) struct Procedure {
     /// The anchor of the procedure's heading in the page of procedures.
     pub(super) name: &'static str,

@@ -4,10 +4,11 @@ use std::collections::BTreeSet;
 
 use itertools::Itertools;
 
-use super::{Call, OUTSIDER, pods, promotions};
+use super::{Call, OUTSIDER, SWAPPED, pods, promotions};
 use rce_cluster::model::cluster_view::Member;
 use rce_cluster::model::finding::{Finding, role};
 use rce_cluster::shard::Presence::{Connected, CutOff, Silent, Stopped};
+use rce_cluster::shard::find_winner;
 
 /// Assigns the roles for repairing a disk. The first argument has the nodes that the next step starts, reconnects or otherwise changes. The
 /// second has the servers outside the cluster that need the repair.
@@ -30,18 +31,40 @@ pub(super) fn repair_disk(call: &Call<'_>) -> Finding {
         unchecked.extend(view.members.iter().filter(is_unchecked));
     }
 
-    // A node that has lost its keys must not save, because its old file may still have them.
-    let mut cut_off = failing.clone();
-    cut_off.retain(|node| view.find_presence(node) == CutOff && !call.has_role(node, role::LOST_KEYS));
+    let saving = failing.iter().copied().filter(|node| must_save(call, node));
+    let (primaries, replicas): (Vec<_>, Vec<_>) = saving.partition(|node| node.is_primary());
 
     let mut outsiders = call.servers(1).to_vec();
     outsiders.retain(|server| !call.progress.repaired_outsiders.contains(server));
 
     Finding::default()
         .with_servers(OUTSIDER, outsiders)
-        .with_nodes(role::CUTOFF, cut_off)
+        .with_nodes(role::REPLICA, replicas)
+        .with_nodes(role::PRIMARY, primaries)
         .with_nodes(role::FAILING, failing)
         .with_nodes(role::UNCHECKED, unchecked)
+}
+
+/// Whether a node whose last save has failed must save before the next step, because it would exit at its next write as a replica.
+fn must_save(call: &Call<'_>, node: &Member) -> bool {
+    // A node that has lost its keys must not save, because its old file may still have them.
+    if !node.is_up() || call.has_role(node, role::LOST_KEYS) {
+        return false;
+    }
+    if call.view.find_presence(node) == CutOff {
+        return true;
+    }
+
+    let primary = call.view.primary_of(node);
+    let has_keys = node.keys() != Some(0);
+    has_keys && (changes_place(call, node) || primary.is_some_and(|primary| changes_place(call, primary)))
+}
+
+/// Whether the steps reconnect a running node, or give it another role.
+fn changes_place(call: &Call<'_>, node: &Member) -> bool {
+    let is_loser = find_winner(call.view, node).is_some() && call.has_role(node, role::UNSAVED);
+    let is_swapped = call.caller.nodes_with_role(SWAPPED).contains(&node.id);
+    is_loser || is_swapped || call.view.find_presence(node) == CutOff
 }
 
 pub(super) fn start_primary(call: &Call<'_>) -> Finding {

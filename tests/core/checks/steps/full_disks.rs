@@ -1,11 +1,13 @@
 //! A server with a full disk exits when the topology changes. So each step that changes the topology comes after a repair of that disk.
 
+use std::time::Duration;
+
 use redis_cluster_exporter::advice::find_marked_steps;
 use redis_cluster_exporter::model::address::Target;
 use redis_cluster_exporter::model::cluster_view::SeedAddress;
 
 use crate::checks::polls::healthy;
-use crate::checks::timeline::{Timeline, failed};
+use crate::checks::timeline::{Timeline, failed, with_keys};
 use crate::common::scenario::CheckedPoll;
 use crate::common::simulated_cluster::Cluster;
 
@@ -79,4 +81,67 @@ fn full_disk_is_repaired_once_and_before_other_changes_of_the_topology() {
         assert_eq!(repairs.count(), 1, "{code}: {steps:#?}");
         assert!(!steps.last().unwrap().starts_with(&repair), "{code}: {steps:#?}");
     }
+}
+
+/// `m1` and `r1` both claim the first slots, and `m1` will lose them. Only the nodes in `side` reach each other.
+fn with_split_brain(cluster: Cluster, side: &[&str]) -> Cluster {
+    let replaced = cluster.promote("r1").claims("m1", 0..=5460);
+    replaced.told("m1", "m1", |row| row.epoch = 1).split(side)
+}
+
+/// Lists the steps of a check that save to disk, and that come before the step with this beginning.
+fn list_saves_before(checked: &CheckedPoll, code: &str, beginning: &str) -> Vec<String> {
+    let mut steps = checked.shown_steps(code);
+    let position = steps.iter().position(|step| step.starts_with(beginning));
+
+    steps.truncate(position.unwrap_or_else(|| panic!("no step begins with {beginning}: {steps:#?}")));
+    steps.retain(|step| step.starts_with("Save ") && step.contains(" to disk"));
+    steps
+}
+
+#[test]
+fn loser_of_a_split_brain_saves_before_it_becomes_a_replica() {
+    for side in ["m1", "r1"] {
+        let cluster = with_failed_save(with_split_brain(healthy(), &[side]), "m1");
+
+        let saves = list_saves_before(&watch(&cluster), "split_brain", "Repair the network");
+
+        assert_eq!(saves.len(), 1, "{side}: {saves:#?}");
+        assert!(saves[0].starts_with("Save `10.0.0.1:6379` to disk"), "{side}: {saves:#?}");
+    }
+}
+
+#[test]
+fn replica_saves_before_its_primary_accepts_writes_again() {
+    let with_second_replica = healthy().join_replica("r4", "m1");
+    let split = with_split_brain(with_second_replica, &["r1"]);
+    let following_the_loser = split.everywhere("r4", |row| row.primary = Some("m1".to_owned()));
+    let cluster = with_failed_save(with_failed_save(following_the_loser, "m1"), "r4");
+
+    let saves = list_saves_before(&watch(&cluster), "split_brain", "Repair the network");
+
+    assert_eq!(saves.len(), 2, "{saves:#?}");
+    assert!(saves[0].starts_with(&format!("Save `{}` to disk", cluster.address("r4"))), "{saves:#?}");
+    assert!(saves[1].starts_with("Save `10.0.0.1:6379` to disk"), "{saves:#?}");
+}
+
+#[test]
+fn loser_without_keys_keeps_its_old_file() {
+    let emptied = with_keys(with_split_brain(healthy(), &["r1"]), &["m1"], 0);
+    let cluster = with_failed_save(emptied, "m1");
+
+    let saves = list_saves_before(&watch(&cluster), "split_brain", "Repair the network");
+
+    assert_eq!(saves, [""; 0]);
+}
+
+#[test]
+fn primary_saves_before_it_hands_over() {
+    let skewed = healthy().clock_ahead("m1", Duration::from_secs(60));
+    let cluster = with_failed_save(skewed, "m1");
+
+    let saves = list_saves_before(&watch(&cluster), "clock_skew", "Hand the shard over");
+
+    assert_eq!(saves.len(), 1, "{saves:#?}");
+    assert!(saves[0].starts_with("Save `10.0.0.1:6379` to disk"), "{saves:#?}");
 }
