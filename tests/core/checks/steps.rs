@@ -11,6 +11,7 @@ mod former_owners;
 mod full_disks;
 mod incident_reports;
 mod missing_nodes;
+mod new_replicas;
 mod pods;
 mod procedures;
 mod random_shards;

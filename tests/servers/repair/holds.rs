@@ -93,3 +93,17 @@ fn holds_a_server_that_is_in_no_cluster() {
     operator.run(&release).expect(0, "again");
     assert!(read_delay().ends_with("\n5"));
 }
+
+#[test]
+fn new_replica_of_a_holding_primary_is_announced_to_wait() {
+    skip_without_server!();
+    let mut cluster = boot(Cluster::of(3, 0));
+    let new = cluster.add();
+    let primary = cluster.primary(0);
+    let operator = Operator::new();
+    operator.run(&format!("hold {primary} --yes")).expect(0, "holds back");
+
+    let added = operator.run(&format!("meet {primary} {new} --as-replica --yes"));
+
+    added.expect(0, &format!("gets no keys until `repair release {primary}`"));
+}

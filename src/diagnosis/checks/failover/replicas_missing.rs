@@ -12,6 +12,7 @@
 
 use crate::checks::framework::remembered::find_unstable_link;
 use crate::checks::prelude::*;
+use crate::checks::settings::list_protected_nodes;
 use rce_cluster::model::address::Target;
 use rce_cluster::model::errors::ErrorCause;
 use rce_cluster::shard::{is_missed_by_primary, list_complete_replicas};
@@ -140,6 +141,11 @@ fn add_steps(
     server: Option<&Target>,
     wanted: usize,
 ) -> Finding {
+    // A new replica gets no keys during a hold, so the steps end a hold that protects no node.
+    let protected = list_protected_nodes(context, primary);
+    let has_idle_hold = primary.has_hold() && protected.is_empty();
+    let finding = finding.with_nodes(role::IDLE, has_idle_hold.then_some(primary));
+
     if let Some(server @ Target::Tcp(_)) = server {
         return finding.with_servers("SERVER", vec![server.clone()]).in_situation(SERVER_IN_NO_CLUSTER);
     }
@@ -158,10 +164,13 @@ fn add_steps(
             .in_situation("replica_is_not_online");
     }
 
-    // A failed primary that this one replaced counts as a stopped replica, although it follows nobody until it returns.
+    // A failed primary that this one replaced counts as a stopped replica, although it follows nobody until it returns. So does a
+    // failed primary for which this one may hold back full syncs.
     let replaced = context.view.members.iter().filter(|member| {
         let is_missing = member.is_failed && !context.history.removed.contains(&member.id);
-        is_missing && context.view.find_successor(member).is_some_and(|successor| successor.id == primary.id)
+        let is_replaced = context.view.find_successor(member).is_some_and(|it| it.id == primary.id);
+        let is_protected = member.is_primary() && protected.iter().any(|it| it.id == member.id);
+        is_missing && (is_replaced || is_protected)
     });
     let stopped =
         lost.iter().copied().chain(replaced).filter(|it| it.announced_address.is_some()).collect_vec();

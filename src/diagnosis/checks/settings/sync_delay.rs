@@ -23,12 +23,22 @@ pub(super) fn find_held_syncs(context: &Context<'_>) -> Vec<Finding> {
     let mut findings = Vec::new();
     for Node { member, .. } in context.replying_nodes() {
         let Some(finding) = find_long_sync_delay(member) else { continue };
-        let waiting =
-            context.view.members.iter().filter(|other| may_wait_for(context, other, member)).collect_vec();
+        let waiting = list_protected_nodes(context, member);
         let situation = if waiting.is_empty() { "syncs_held_back" } else { "syncs_held_for_a_node" };
         findings.push(finding.in_situation(situation).with_nodes(role::WAITING, waiting));
     }
     findings
+}
+
+/// Lists the nodes whose keys the hold of a node may protect; empty if it has no hold.
+pub(in crate::checks) fn list_protected_nodes<'a>(
+    context: &Context<'a>,
+    holding: &Member,
+) -> Vec<&'a Member> {
+    if !holding.has_hold() {
+        return Vec::new();
+    }
+    context.view.members.iter().filter(|node| may_wait_for(context, node, holding)).collect()
 }
 
 /// Whether a node may lose keys in a full sync from the `holding` node. A replaced primary counts in any shard, because its shard is

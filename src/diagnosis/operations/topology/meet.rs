@@ -195,6 +195,11 @@ pub fn decide_as_replicas(
         Err(stop) => return Err(stop),
     };
     plan.risks.extend(risks);
+    if view.member(primary.id).is_some_and(Member::has_hold) {
+        plan.cautions.push(format!(
+            "{primary} holds back its full syncs, so a new replica gets no keys until `repair release {primary}`."
+        ));
+    }
     Ok(plan)
 }
 
