@@ -66,6 +66,9 @@ struct NodeState {
     #[serde(skip)]
     has_reported_state: bool,
     last_save: LastSave,
+    /// Whether the node reported in its last reply that an RDB save or an AOF write had failed.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    has_failed_to_save: bool,
     /// What the node saves to disk, with the last poll that showed it.
     persistence: Option<(Persistence, MonotonicTime)>,
     settings: BTreeMap<String, Setting>,
@@ -153,6 +156,8 @@ pub struct NodeStates {
     pub sync_progress: BTreeMap<NodeId, SyncProgress>,
     /// The replicas that lacked most keys when they were last compared with their primaries.
     pub lacking_keys: BTreeSet<NodeId>,
+    /// The nodes that reported in their last reply that an RDB save or an AOF write had failed.
+    pub failing_to_save: BTreeSet<NodeId>,
     /// The availability zones of the nodes that do not reply.
     pub last_zones: BTreeMap<NodeId, Arc<str>>,
     /// The `used_memory` of primaries before it has grown suddenly.
@@ -209,6 +214,9 @@ impl NodeStateTracker {
             if let Some(replying) = view.replying_node(member.id) {
                 node.growth.update(replying);
             }
+            if member.info().is_some() {
+                node.has_failed_to_save = member.has_failed_to_save();
+            }
             if member.info().is_some() && node.zone.as_deref() != member.availability_zone() {
                 node.zone = member.availability_zone().map(Arc::from);
             }
@@ -250,6 +258,10 @@ impl NodeStateTracker {
                 LastSave::NeverSucceeded => {}
                 LastSave::Succeeded => _ = states.failed_saves.insert(*id, None),
                 LastSave::FailedAt(at) => _ = states.failed_saves.insert(*id, Some(at)),
+            }
+            // A state file of version 0.10.0 has only `last_save`.
+            if node.has_failed_to_save || matches!(node.last_save, LastSave::FailedAt(_)) {
+                states.failing_to_save.insert(*id);
             }
             if let Some((persistence, at)) = node.persistence {
                 states.persistence.insert(*id, persistence);

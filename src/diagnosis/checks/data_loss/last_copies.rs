@@ -10,7 +10,7 @@ mod stakes;
 use crate::checks::failover::group_candidates;
 use crate::checks::framework::cache::LastCopy;
 use crate::checks::framework::remembered::{
-    failed_save, last_key_loss, last_keys, last_persistence, replicated_writes,
+    last_key_loss, last_keys, last_persistence, replicated_writes, was_failing_to_save,
 };
 use crate::checks::node_states::{seconds_since_last_reply, was_seen_until_failure, with_failed_starts};
 use crate::checks::prelude::*;
@@ -153,7 +153,7 @@ pub(in crate::checks) fn find_replicas_that_cannot_save<'a>(
 }
 
 fn has_failed_to_save(context: &Context<'_>, node: &Member) -> bool {
-    if node.is_up() { node.has_failed_to_save() } else { failed_save(context, node.id) != NeverSeen }
+    if node.is_up() { node.has_failed_to_save() } else { was_failing_to_save(context, node.id) }
 }
 
 /// Whether the disk of a missing node may be full. The nodes of a shard have the same keys, so their disks fill up together.

@@ -204,6 +204,11 @@ pub(in crate::checks) fn failed_save(context: &Context<'_>, id: NodeId) -> Remem
     remember(context, context.history.failed_saves.get(&id).copied().flatten().map(|at| ((), at)))
 }
 
+/// Whether a node reported in its last reply that an RDB save or an AOF write had failed.
+pub(in crate::checks) fn was_failing_to_save(context: &Context<'_>, id: NodeId) -> bool {
+    context.history.times.nodes.failing_to_save.contains(&id)
+}
+
 /// The first poll in which a majority flagged a node as FAIL.
 pub(in crate::checks) fn first_failure(context: &Context<'_>, id: NodeId) -> Remembered<()> {
     remember(context, context.history.failed_since.get(&id).map(|at| ((), *at)))

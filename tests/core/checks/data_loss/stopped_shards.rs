@@ -126,6 +126,26 @@ fn primary_starts_first_after_a_choice_between_two_files() {
 }
 
 #[test]
+fn disks_get_free_space_before_a_choice_that_starts_a_node() {
+    let with_failed_save = |name| with_rdb_files().info(name, "rdb_last_bgsave_status", "err");
+    let cases = [
+        ("never seen", analyze(&failed(failed(with_rdb_files(), "m1"), "r1"))),
+        ("two files", play(with_failed_save("r1"), &[KillBoth])),
+        ("silent replica", play(with_failed_save("m1"), &[Freeze, Kill("m1")])),
+    ];
+
+    for (name, checked) in cases {
+        let steps = checked.shown_steps(CHECK);
+
+        let choice = steps.iter().position(|step| step.starts_with(CHOICE));
+        let (before, after) = steps.split_at(choice.unwrap_or_else(|| panic!("{name}: {steps:#?}")));
+        let is_about_disk = |step: &String| step.contains("A server with a full disk exits");
+        assert!(before.iter().any(is_about_disk), "{name}: {steps:#?}");
+        assert!(!after.iter().any(is_about_disk), "{name}: {steps:#?}");
+    }
+}
+
+#[test]
 fn choice_between_two_files_has_both_ages_and_no_command_for_programs() {
     let checked = play(with_rdb_files(), &[Save("r1"), KillBoth, RestartExporter]);
 

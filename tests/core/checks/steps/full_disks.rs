@@ -83,6 +83,22 @@ fn full_disk_is_repaired_once_and_before_other_changes_of_the_topology() {
     }
 }
 
+#[test]
+fn failed_save_of_a_stopped_node_is_remembered_even_if_no_success_was_seen() {
+    for status in ["rdb_last_bgsave_status", "aof_last_write_status"] {
+        let mut timeline = Timeline::new();
+        timeline.poll(&healthy().info("r1", status, "err"), 2);
+        let stopped = failed(healthy(), "r1");
+        timeline.poll(&stopped, 3);
+        timeline.restart(5);
+
+        let steps = timeline.poll(&stopped, 3).shown_steps("node_failed");
+
+        let repair = describe_repair(&stopped, "r1");
+        assert!(steps.iter().any(|step| step.starts_with(&repair)), "{status}: {steps:#?}");
+    }
+}
+
 /// `m1` and `r1` both claim the first slots, and `m1` will lose them. Only the nodes in `side` reach each other.
 fn with_split_brain(cluster: Cluster, side: &[&str]) -> Cluster {
     let replaced = cluster.promote("r1").claims("m1", 0..=5460);
