@@ -3,6 +3,7 @@
 //! Other subjects may name these as the probable cause of their findings.
 
 mod absent_nodes;
+mod holds;
 mod last_reply;
 mod last_work;
 mod network;
@@ -11,6 +12,7 @@ mod series;
 mod stall_steps;
 
 pub(super) use absent_nodes::{with_absent_nodes, with_absent_nodes_of_its_shards, without_former_owners};
+pub(super) use holds::list_protected_nodes;
 pub(super) use last_reply::{
     describe_missing_flags, seconds_since_any_pong, seconds_since_last_pong, seconds_since_last_reply,
     seconds_since_pong_to, was_seen_until_failure,

@@ -14,4 +14,3 @@ pub(super) mod versions_mixed;
 pub(super) use config_risky::note_unlimited_replica_age;
 pub use nodes_differ::find_handover_risks;
 pub use sync_delay::find_long_sync_delay;
-pub(super) use sync_delay::list_protected_nodes;

@@ -11,8 +11,8 @@
 //! `node_failed` and `node_unreachable` report the primary.
 
 use crate::checks::framework::remembered::find_unstable_link;
+use crate::checks::node_states::list_protected_nodes;
 use crate::checks::prelude::*;
-use crate::checks::settings::list_protected_nodes;
 use rce_cluster::model::address::Target;
 use rce_cluster::model::errors::ErrorCause;
 use rce_cluster::shard::{is_missed_by_primary, list_complete_replicas};
