@@ -55,7 +55,16 @@ fn stall_names_command_and_client_and_no_argument() {
     assert!(cluster.cli(node, &["SLOWLOG", "GET"]).contains(SECRET));
 
     let finding = await_finding(&exporter, "node_stalled", node, CLIENT);
-    assert!(finding["summary"].as_str().unwrap().contains(&format!("EVAL blocked {node} for")), "{finding}");
+    let summary = finding["summary"].as_str().unwrap();
+    assert_eq!(finding["evidence"]["command"], "EVAL", "{finding}");
+
+    // On a busy machine the script waits for a processor, and the exporter then says so.
+    if finding["situation"] == "work_lacked_cpu" {
+        assert!(summary.contains("EVAL took") && summary.contains("got little CPU time"), "{finding}");
+    } else {
+        assert_eq!(finding["situation"], "command_blocked", "{finding}");
+        assert!(summary.contains(&format!("EVAL blocked {node} for")), "{finding}");
+    }
 
     exporter.until("the duration of the newest slow command is exported", |it| {
         let duration = it.find("rediscluster_node_slowlog_last_duration_seconds", &[("redis_node", node)]);
