@@ -32,7 +32,9 @@ mod ranking;
 mod setting_effects;
 mod votes;
 
-pub use absent_nodes::{is_absent, list_absent_nodes, may_hide_keys, would_take_unassigned_slots};
+pub use absent_nodes::{
+    find_possible_owner, is_absent, list_absent_nodes, may_hide_keys, would_take_unassigned_slots,
+};
 pub use caches::{find_cached_keys, is_cache};
 pub use capacity::{MemoryUse, list_weaknesses};
 pub use copies::{

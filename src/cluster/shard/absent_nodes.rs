@@ -6,7 +6,7 @@
 //! For unassigned slots, the order is the opposite if the node is a primary that was replaced. Its `nodes.conf` still lists its former
 //! slots, and it gets each of them that has no owner when it returns.
 
-use super::Presence;
+use super::{Presence, find_root};
 use crate::model::cluster_view::{ClusterView, Member, find_owner_that_lacks};
 
 /// Whether a node is down or cut off from its peers, and can return.
@@ -32,6 +32,18 @@ pub fn list_absent_nodes<'a>(view: &'a ClusterView, nodes: &[&Member]) -> Vec<&'
         }
     }
     absent
+}
+
+/// The primary that a node is or replicates, if no node of its shard owns slots while some slots are unassigned. That primary may be
+/// their last owner, and its replicas then stay with it.
+pub fn find_possible_owner<'a>(view: &'a ClusterView, node: &'a Member) -> Option<&'a Member> {
+    if view.coverage.unassigned.is_empty() {
+        return None;
+    }
+
+    let primary = if node.is_primary() { node } else { find_root(view, node)? };
+    let has_owner = view.owners().any(|owner| owner.shard == primary.shard);
+    (!has_owner).then_some(primary)
 }
 
 /// Whether a node is a replaced primary that must stay away until the unassigned slots have an owner.

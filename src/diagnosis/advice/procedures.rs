@@ -24,7 +24,7 @@ use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::finding::{Finding, role};
-use rce_cluster::shard::{Presence, Votes, find_winner};
+use rce_cluster::shard::{Presence, Votes, find_possible_owner, find_winner};
 pub(super) use rivals::describe_ages;
 
 /// The page of the procedures in Markdown: the text for people, followed by the templates of the steps.
@@ -236,7 +236,16 @@ impl Progress {
 
 /// Returns the primaries that a node may replicate if no owner is known to be in its shard, as on servers without shard ids. These are the
 /// replying owners that were promoted, or else all replying owners.
-fn guess_next_primaries<'a>(node: &Member, view: &'a ClusterView) -> Vec<&'a Member> {
+///
+/// A shard that may have owned the unassigned slots stays together, unless a promoted replica has replaced its primary.
+fn guess_next_primaries<'a>(node: &'a Member, view: &'a ClusterView) -> Vec<&'a Member> {
+    let possible_owner = find_possible_owner(view, node);
+    if let Some(primary) = possible_owner
+        && view.find_presence(primary) == Presence::Connected
+    {
+        return vec![primary];
+    }
+
     let mut owners = Vec::from_iter(view.owners().filter(|owner| owner.is_up()));
 
     // A replica leaves its primary only for a node that has taken slots from that primary. Its own node table shows these slots.
@@ -245,7 +254,7 @@ fn guess_next_primaries<'a>(node: &Member, view: &'a ClusterView) -> Vec<&'a Mem
         owners.retain(|owner| !owner.slots.is_disjoint(&primary.slots));
     }
 
-    if owners.iter().any(|owner| owner.was_promoted()) {
+    if possible_owner.is_some() || owners.iter().any(|owner| owner.was_promoted()) {
         owners.retain(|owner| owner.was_promoted());
     }
     owners

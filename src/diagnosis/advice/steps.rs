@@ -89,8 +89,8 @@ fn postpone_refused_resync(steps: &mut Vec<MarkedStep>, view: &ClusterView) {
     steps.push(MarkedStep::new(wait, operation));
 }
 
-/// Builds the last resort of the runbook. If the runbook has none, a list of steps that brings back a missing node gets the last resort
-/// that replaces that node.
+/// Builds the last resort of the runbook. If the runbook has none that applies, a list of steps that brings back a missing node gets the
+/// last resort that replaces that node.
 pub(super) fn build_last_resort(
     check: &Check,
     finding: &Finding,
@@ -109,20 +109,24 @@ pub(super) fn build_last_resort(
     }
 
     let section = find_section(check, finding.situation);
-    let mut list = StepList::new(check, finding, view, reader);
-    let text = if let Some((condition, templates)) = &section.last_resort {
+    if let Some((condition, templates)) = &section.last_resort {
+        let mut list = StepList::new(check, finding, view, reader);
         list.add_all(templates);
         list.offer_restore();
-        placeholders::fill_in_text(condition, finding, view)
-    } else {
-        list.add_all(&section.steps);
-        let missing = list.start_again_without_missing_nodes();
-        let roles = Finding::default().with_nodes(role::GONE, missing);
-        list.call(REPLACE, &[role::GONE], &roles, "");
-        list.offer_restore();
-        placeholders::fill_in_text(IF_NODE_STAYS_AWAY, &roles, view)
-    };
+        if !list.steps.is_empty() {
+            let text = placeholders::fill_in_text(condition, finding, view);
+            return Some(LastResort { text, steps: list.steps });
+        }
+    }
 
+    let mut list = StepList::new(check, finding, view, reader);
+    list.add_all(&section.steps);
+    let missing = list.start_again_without_missing_nodes();
+    let roles = Finding::default().with_nodes(role::GONE, missing);
+    list.call(REPLACE, &[role::GONE], &roles, "");
+    list.offer_restore();
+
+    let text = placeholders::fill_in_text(IF_NODE_STAYS_AWAY, &roles, view);
     (!list.steps.is_empty()).then_some(LastResort { text, steps: list.steps })
 }
 

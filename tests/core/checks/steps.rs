@@ -13,6 +13,7 @@ mod incident_reports;
 mod missing_nodes;
 mod new_replicas;
 mod pods;
+mod possible_owners;
 mod procedures;
 mod random_shards;
 mod replacements;

@@ -112,6 +112,7 @@ pub(super) fn resume_primary(call: &Call<'_>) -> Finding {
     for primary in call.nodes(0) {
         // A primary that refuses the exporter's login still runs, so its replica is not offered as a replacement.
         if let Some(replica) = find_best_replica(primary, view)
+            && primary.owns_slots()
             && find_liveness(view, primary) != Liveness::Unreadable
             && replica.count_shard_keys().is_some_and(|keys| keys > 0)
             && view.find_presence(replica) == Connected

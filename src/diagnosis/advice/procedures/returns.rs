@@ -8,7 +8,7 @@ use super::{Call, OUTSIDER, SWAPPED, pods, promotions};
 use rce_cluster::model::cluster_view::Member;
 use rce_cluster::model::finding::{Finding, role};
 use rce_cluster::shard::Presence::{Connected, CutOff, Silent, Stopped};
-use rce_cluster::shard::find_winner;
+use rce_cluster::shard::{find_possible_owner, find_winner};
 
 /// Assigns the roles for repairing a disk. The first argument has the nodes that the next step starts, reconnects or otherwise changes. The
 /// second has the servers outside the cluster that need the repair.
@@ -110,14 +110,17 @@ pub(super) fn rejoin(call: &Call<'_>) -> Finding {
 /// Whether holding back full syncs is worth two extra steps for a returning node, which is saved beforehand anyway.
 ///
 /// A hold cannot protect a node that has missed a slot migration. For a stopped node, the copy of its files has all keys, and the hold only
-/// yields a file that is easier to restore. So the hold is skipped if the node may delete keys on its return, or if nothing shows that it
-/// has keys of its own.
+/// yields a file that is easier to restore. So the hold is skipped if the node may delete keys on its return, if nothing shows that it
+/// has keys of its own, or if it may return to a primary that does not run yet.
 fn needs_hold(call: &Call<'_>, node: &Member) -> bool {
     if call.has_role(node, role::MISSED_SLOT_MOVE) {
         return false;
     }
     if !call.view.is_stopped(node) {
         return true;
+    }
+    if find_possible_owner(call.view, node).is_some_and(|primary| !primary.is_up()) {
+        return false;
     }
     !call.has_role(node, role::MISSED_DELETION) && !call.has_role(node, role::SAVED_IN_DOUBT)
 }

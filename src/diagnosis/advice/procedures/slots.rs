@@ -5,20 +5,55 @@ use crate::operations::arguments::parse_slots;
 use crate::operations::routes::describe_unmovable_slot;
 use rce_cluster::model::cluster_view::Member;
 use rce_cluster::model::finding::{Finding, role};
-use rce_cluster::shard::{Presence, is_absent};
+use rce_cluster::shard::{Presence, find_possible_owner, find_root, is_absent, list_replicas};
 
 /// Assigns the roles for waiting for the absent nodes in the argument. A slot owner that is down is only waited for, because its own
 /// finding decides whether it is started or replaced.
+///
+/// A primary that may have owned the unassigned slots is not started while one of its replicas may still run. It can come back empty,
+/// and the replica would copy it.
 pub(super) fn wait_for_absent_nodes(call: &Call<'_>) -> Finding {
-    let (waiting, others): (Vec<_>, Vec<_>) =
-        call.nodes(0).into_iter().partition(|node| node.is_loading() || (node.owns_slots() && !node.is_up()));
-    let (cut_off, joining): (Vec<_>, Vec<_>) =
-        others.into_iter().partition(|node| node.is_up() && node.is_primary());
+    let view = call.view;
+    let absent = call.nodes(0);
 
-    call.name_nodes(role::ABSENT)
+    let mut waiting = Vec::new();
+    let mut cut_off = Vec::new();
+    let mut resumed = Vec::new();
+    let mut postponed = Vec::new();
+    let mut joining = Vec::new();
+    for &node in &absent {
+        let is_possible_owner = node.is_primary() && find_possible_owner(view, node).is_some();
+        let replicas = Vec::from_iter(list_replicas(view, node));
+        let awaits_replica = replicas.iter().any(|it| !view.is_stopped(it) && is_listed(it, &absent));
+
+        if node.is_loading() || (node.owns_slots() && !node.is_up()) {
+            waiting.push(node);
+        } else if node.is_up() && node.is_primary() {
+            cut_off.push(node);
+        } else if is_possible_owner && !view.is_stopped(node) && !replicas.is_empty() {
+            resumed.push(node);
+        } else if is_possible_owner && awaits_replica {
+            postponed.push(node);
+        } else {
+            joining.push(node);
+        }
+    }
+
+    let is_awaited = |node: &&Member| find_root(view, node).is_some_and(|root| is_listed(root, &postponed));
+    let (keepers, joining): (Vec<_>, Vec<_>) = joining.into_iter().partition(is_awaited);
+
+    Finding::default()
+        .with_nodes(role::ABSENT, absent.iter().copied().filter(|node| !is_listed(node, &postponed)))
         .with_nodes(role::CUTOFF, cut_off)
+        .with_nodes(role::SILENT, resumed)
+        .with_nodes(role::KEEPER, keepers)
+        .with_nodes(role::POSTPONED, postponed)
         .with_nodes(role::JOINING, joining)
         .with_nodes(role::WAITING, waiting)
+}
+
+fn is_listed(node: &Member, nodes: &[&Member]) -> bool {
+    nodes.iter().any(|other| other.id == node.id)
 }
 
 pub(super) fn wait_before_rebalance(call: &Call<'_>) -> Finding {

@@ -33,7 +33,7 @@ fn watch(clusters: &[Cluster]) -> CheckedPoll {
     last.unwrap()
 }
 
-fn list_last_resort(checked: &CheckedPoll, code: &str) -> Vec<String> {
+pub(super) fn list_last_resort(checked: &CheckedPoll, code: &str) -> Vec<String> {
     let finding = find_json(checked, code);
     let steps = finding["last_resort"]["steps"].as_array().unwrap_or_else(|| panic!("{finding:#}"));
     let lines = steps.iter().flat_map(|step| step["commands"].as_array().unwrap());

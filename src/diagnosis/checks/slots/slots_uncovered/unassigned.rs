@@ -14,7 +14,13 @@ use rce_cluster::shard::{
 
 pub(super) fn build_finding(context: &Context<'_>, slots: &SlotSet) -> Finding {
     let finding = with_absent_nodes_of_its_shards(context, choose_new_owner(context, slots));
-    without_former_owners(context, finding)
+    let finding = without_former_owners(context, finding);
+    if finding.nodes_with_role(role::ABSENT).is_empty() {
+        return finding;
+    }
+
+    // The shard of an absent node may have the keys, so no other primary is offered the slots until that node is back or replaced.
+    finding.with_nodes(role::PRIMARY, [])
 }
 
 fn choose_new_owner(context: &Context<'_>, slots: &SlotSet) -> Finding {
