@@ -13,9 +13,11 @@
 //! - The settings that repair steps change temporarily. A later step sets them back, and `config_drift` reports those that stay.
 //! - Which replicas have its last writes. If none has, the repair steps save its keys before it rejoins.
 //! - Whether clients were ever redirected to it by an IP address or a name that resolves. Reported by `hostname_unresolved`.
+//! - Which slots it has claimed against its peers, because it takes them when it returns. Reported by `node_failed`.
 //! - Its availability zone, so that a finding can name the zone of nodes that have failed together.
 //! - Whether its memory has grown suddenly. Reported by `memory_exhaustion`.
 
+mod claims;
 mod memory_growth;
 mod memory_surge;
 mod own_address;
@@ -33,6 +35,8 @@ use super::data_loss::{
 };
 use super::replication::{LinkHistory, SyncHistory, SyncProgress, UnstableLink};
 use super::settings::{EMERGENCY_VALUES, Outages};
+pub use claims::Claim;
+use claims::update_claim;
 pub use memory_growth::Contents;
 use memory_growth::MemoryGrowth;
 use memory_surge::MemorySurge;
@@ -105,6 +109,8 @@ struct NodeState {
     has_old_address: bool,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     zone: Option<Arc<str>>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    claim: Option<Claim>,
     #[serde(skip)]
     memory: MemorySurge,
     #[serde(skip)]
@@ -158,6 +164,8 @@ pub struct NodeStates {
     pub lacking_keys: BTreeSet<NodeId>,
     /// The nodes that reported in their last reply that an RDB save or an AOF write had failed.
     pub failing_to_save: BTreeSet<NodeId>,
+    /// The disputed claims of the nodes that do not reply.
+    pub last_claims: BTreeMap<NodeId, Claim>,
     /// The availability zones of the nodes that do not reply.
     pub last_zones: BTreeMap<NodeId, Arc<str>>,
     /// The `used_memory` of primaries before it has grown suddenly.
@@ -208,6 +216,7 @@ impl NodeStateTracker {
             node.update_replication(view, member);
             node.sync_progress = node.sync.update(view, member, facts.previous.view.as_deref());
             node.has_old_address = update_own_address(&mut node.own_address, member);
+            update_claim(&mut node.claim, view, member);
             node.keys = StoredSaveTimes::default();
             node.memory.update(member, view.polled_at);
 
@@ -287,6 +296,11 @@ impl NodeStateTracker {
                 states.lacking_keys.insert(*id);
             }
 
+            if let Some(claim) = &node.claim
+                && view.member(*id).is_some_and(|it| !it.is_up())
+            {
+                states.last_claims.insert(*id, claim.clone());
+            }
             if let Some(zone) = &node.zone
                 && view.member(*id).is_some_and(|it| it.info().is_none())
             {

@@ -9,6 +9,7 @@ mod first_steps;
 mod followed_lists;
 mod former_owners;
 mod full_disks;
+mod hidden_winners;
 mod incident_reports;
 mod missing_nodes;
 mod new_replicas;

@@ -9,7 +9,7 @@ use rce_cluster::model::time::MonotonicTime;
 use rce_trackers::counter_rates::Counter;
 use rce_trackers::data_loss::{Absence, CopyTimes, KeptKeys, KeyLoss, LostWrites, Replicated};
 use rce_trackers::failover::{FailedHandovers, HandoverRequests};
-use rce_trackers::node_states::{Contents, Work};
+use rce_trackers::node_states::{Claim, Contents, Work};
 use rce_trackers::replication::{SyncProgress, UnstableLink};
 use rce_trackers::requests::{NodeRequests, OwnerRate};
 
@@ -207,6 +207,11 @@ pub(in crate::checks) fn failed_save(context: &Context<'_>, id: NodeId) -> Remem
 /// Whether a node reported in its last reply that an RDB save or an AOF write had failed.
 pub(in crate::checks) fn was_failing_to_save(context: &Context<'_>, id: NodeId) -> bool {
     context.history.times.nodes.failing_to_save.contains(&id)
+}
+
+/// The slots that a node claimed against its peers in its last reply. `None` while the node replies.
+pub(in crate::checks) fn find_last_claim<'a>(context: &Context<'a>, id: NodeId) -> Option<&'a Claim> {
+    context.history.times.nodes.last_claims.get(&id)
 }
 
 /// The first poll in which a majority flagged a node as FAIL.

@@ -8,7 +8,7 @@
 use super::bus_links::describe_bus_difference;
 use super::flagged_by::find_flagging_peers;
 use crate::checks::data_loss::{find_primary_with_loss, needs_protection};
-use crate::checks::framework::remembered::last_keys;
+use crate::checks::framework::remembered::{find_last_claim, last_keys};
 use crate::checks::impact::{are_clients_served, is_serving_clients};
 use crate::checks::node_states::{describe_last_work, is_blocked_by_its_work};
 use crate::checks::prelude::*;
@@ -19,6 +19,9 @@ const REPLACED_OR_REPLICA: &str = "replaced_or_replica";
 
 /// The situation in which a failed node is listed again after it was forgotten.
 const FORGOTTEN_NODE_IS_LISTED_AGAIN: &str = "forgotten_node_is_listed_again";
+
+/// The role of a stopped node that must not start with its files, because it would take slots from a primary.
+const DISCARDED: &str = "DISCARDED";
 
 pub(crate) static CHECK: Check = check! {
     code: "node_failed",
@@ -98,9 +101,15 @@ fn build_finding(context: &Context<'_>, member: &Member) -> Finding {
         .in_situation(situation)
         .with_nodes(role::WORKING, is_blocked_by_its_work(context, member).then_some(member))
         .with_nodes(role::ABANDONED, was_replaced_by_hand(context.view, member).then_some(member))
+        .with_nodes(role::JOINING, [member])
+        .with_nodes(role::WINNER, [])
+        .with_nodes(DISCARDED, [])
         .with_nodes("FORGOTTEN", forgotten);
 
-    if let Some(primary) = find_primary_with_loss(context, member) {
+    let losers = list_losers(context, member);
+    if situation == REPLACED_OR_REPLICA && !losers.is_empty() {
+        finding = with_losers(context.view, finding, member, &losers);
+    } else if let Some(primary) = find_primary_with_loss(context, member) {
         finding.summary += &match (primary.keys(), member.keys()) {
             (Some(0), _) => {
                 format!(" Its primary {primary} has no keys, and may have lost them in a restart.")
@@ -124,6 +133,32 @@ fn build_finding(context: &Context<'_>, member: &Member) -> Finding {
         .with_optional_evidence("and_more", flagged_by.unnamed_count())
         .with_optional_evidence("answers", (!context.view.is_pasted).then(|| member.is_up()))
         .with_optional_evidence("error", member.query_error().map(ToString::to_string))
+}
+
+/// The primaries that lose slots when a node returns, because it has claimed them with a higher epoch while it was cut off.
+fn list_losers<'a>(context: &Context<'a>, node: &Member) -> Vec<&'a Member> {
+    let Some(claim) = find_last_claim(context, node.id) else { return Vec::new() };
+    if !node.has_its_address() {
+        return Vec::new();
+    }
+
+    context.view.owners().filter(|owner| claim.wins_against(owner)).collect()
+}
+
+/// Selects the steps for a failed node that would take the slots of other primaries. If it has stopped, it is replaced, because it may
+/// come back empty. If it may still run, these primaries are saved before it returns.
+fn with_losers(view: &ClusterView, finding: Finding, winner: &Member, losers: &[&Member]) -> Finding {
+    let names = losers.iter().join(", ");
+    let role_of_winner = if view.is_stopped(winner) { DISCARDED } else { role::WINNER };
+    let finding = finding
+        .with_details(format!("In its last reply, it claimed the slots of {names} with a higher epoch."))
+        .with_nodes(role::JOINING, [])
+        .with_nodes(role_of_winner, [winner])
+        .with_nodes(role::LOSER, losers.iter().copied())
+        .with_nodes(role::UNSAVED, losers.iter().copied());
+
+    // While no loser replies, the steps for that outage come first.
+    if losers.iter().any(|loser| loser.is_up()) { finding.guarding_last_copy() } else { finding }
 }
 
 /// Whether an operator has probably replaced a failed primary by force. The signs are a CLUSTER BUMPEPOCH if it has no successor, or a

@@ -38,6 +38,11 @@ pub fn decide(view: &ClusterView, id: NodeId) -> Decision<NodeId> {
         format_keys(own),
         format_count(others, "other replica")
     ));
+    // The reset empties only the memory. A primary claims each slot in which it loads keys, and this node may have the higher epoch.
+    plan.cautions.push(format!(
+        "If {node} stops before it is a replica again, move its RDB and AOF files away before you start it. With its old keys, it can \
+         take slots from {primary}."
+    ));
     if is_loss(own, left) {
         plan.risks.push(format!("{node} has {}, and {primary} has only {left}.", format_keys(own)));
     }
