@@ -31,7 +31,7 @@ ACTIONS = {
     "copy_rdb_file": "copy_rdb",
     "find_volume": "read",
     "inspect": "read",
-    "keep_stopped": "stop",
+    "keep_stopped": "keep_stopped",
     "reconnect": "reconnect",
     "repair_disk": "free_disk",
     "restart": "restart",
@@ -255,7 +255,7 @@ class Operator:
         for names, verb in verbs:
             nodes = self.testbed.named(names)
             self.note(f"    by hand: {verb} {[node.index for node in nodes]}")
-            if verb != "stop":
+            if verb not in ("stop", "keep_stopped"):
                 self.notice_dead_hosts(nodes)
             getattr(self, verb)(names)
         return bool(verbs)
@@ -347,6 +347,10 @@ class Operator:
     def stop(self, names: str) -> None:
         for node in self.testbed.named(names):
             self.testbed.stop(node)
+
+    def keep_stopped(self, names: str) -> None:
+        self.stop(names)
+        self.testbed.kept_stopped.update(self.testbed.named(names))
 
     def start(self, names: str) -> None:
         for node in (nodes := self.within_reach(names)):

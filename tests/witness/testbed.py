@@ -64,6 +64,7 @@ class Testbed(lab.Lab):
         self.former_addresses: dict[str, Node] = {}
         self.ids = {node.id: node for node in self.nodes}  # also those that a node got later; `node.id` is its first one
         self.gone: set[Node] = set()  # the host never returns
+        self.kept_stopped: set[Node] = set()  # a step has said that the server must not start again
         self.without_volume: set[Node] = set()
         self.frozen: set[Node] = set()
         self.blocked: set[tuple[Node, str]] = set()
@@ -277,6 +278,10 @@ class Testbed(lab.Lab):
 
     def undo(self) -> None:
         """Undoes what is left of the faults, and leaves time for the harm that a returning node can do."""
+        for node in self.kept_stopped:
+            if not self.is_listed(node.id):
+                self.gone.add(node)  # the steps have retired it
+
         is_all_back = self.is_settled() and all(node in self.gone for node, _ in self.blocked)
         for node in self.nodes:
             self.free_disk(node)
