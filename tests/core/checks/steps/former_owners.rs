@@ -17,7 +17,8 @@ fn unassign_after_failover(cluster: Cluster) -> Cluster {
     cluster.unassign(0..=1999).key_count("r1", 7, 100)
 }
 
-fn silence(cluster: Cluster, name: &str) -> Cluster {
+/// The node does not reply, and all its peers flag it as FAIL.
+pub(super) fn silence(cluster: Cluster, name: &str) -> Cluster {
     cluster.hang(name).seen_by_all(name, FailureFlag::Fail)
 }
 

@@ -3,6 +3,7 @@
 
 use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
 
+use super::former_owners::silence;
 use crate::checks::polls::healthy;
 use crate::checks::timeline::{Timeline, failed, with_keys};
 use crate::common::scenario::{CheckedPoll, commands};
@@ -18,10 +19,6 @@ fn filled() -> Cluster {
 fn take_over_alone(epoch: u64) -> Cluster {
     let cluster = filled().claims("r1", 0..=5460).told("r1", "r1", |row| row.epoch = epoch);
     cluster.split(&["r1"]).seen_by_all("r1", FailureFlag::Fail)
-}
-
-fn silence(cluster: Cluster, name: &str) -> Cluster {
-    cluster.hang(name).seen_by_all(name, FailureFlag::Fail)
 }
 
 /// Watches the takeover, and returns the result after the winner has stopped replying.

@@ -1,7 +1,6 @@
 //! A primary without slots may be the last owner of the unassigned slots. Its replicas then return to it, and to no other shard.
 
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
-
+use super::former_owners::silence;
 use super::missing_nodes::list_last_resort;
 use crate::checks::polls::healthy;
 use crate::checks::timeline::{failed, with_keys};
@@ -15,10 +14,6 @@ const SERVERS: [Server; 3] = [Server::Redis72, Server::Redis84, Server::Valkey9]
 fn unassign_first_shard(server: Server) -> Cluster {
     let cluster = with_keys(healthy().server(server), &["m1", "r1"], 1000);
     cluster.unassign(0..=5460)
-}
-
-fn silence(cluster: Cluster, name: &str) -> Cluster {
-    cluster.hang(name).seen_by_all(name, FailureFlag::Fail)
 }
 
 /// Whether a step starts the first primary, or may start it.
