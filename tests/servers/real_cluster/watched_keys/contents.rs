@@ -133,6 +133,8 @@ fn groups_past_the_limits_are_a_note_and_harm_no_other_metric() {
         write(&cluster, &["EVAL", create, "1", key, groups, name_bytes]);
     }
     write(&cluster, &["RPUSH", "celery", "a"]);
+    // These scripts can run for more than a second, which the exporter would report as a stall.
+    write(&cluster, &["SLOWLOG", "RESET"]);
 
     let keys = ["many", "too-many", "huge", "celery"];
     let exporter = start_exporter(&cluster, &keys);
