@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::request_sum::RequestSum;
 use rce_cluster::model::client_failures::{ClientFailures, Limited, Timeouts};
+use rce_cluster::model::gap_reason::GapReason;
 use rce_cluster::model::time::MonotonicTime;
 use rce_trackers::MAX_POLL_INTERVALS;
 use rce_trackers::requests::{compute_deviation, has_changed};
@@ -215,6 +216,7 @@ impl Harm {
 
         self.estimate_unanswered_requests(&before, &now, seconds);
         self.estimate_uncounted_errors(&before, &now, span, interval);
+        self.allow_for_ends_of_pause(&before, &now, interval);
         self.add_unserved_time(&before, &now, seconds);
 
         let earlier_seconds = self.affected_seconds;
@@ -257,6 +259,16 @@ impl Harm {
             let earlier = limit_by_chance(before.failed.rate, interval);
             let later = limit_by_chance(now.failed.rate, interval);
             self.requests.add_change(earlier, later, uncovered);
+        }
+    }
+
+    /// Raises the upper limit by one interval if a pause of writes has begun or ended between two samples. Only the polls that show the pause
+    /// are sure to count its requests. Redis shows it one poll late, and the poll after its end no longer shows it.
+    fn allow_for_ends_of_pause(&mut self, before: &ClientFailures, now: &ClientFailures, interval: Duration) {
+        let is_paused = |it: &ClientFailures| it.down.slots_by_reason[GapReason::WritesPaused as usize] > 0;
+        if is_paused(before) != is_paused(now) {
+            let rate = before.failed.rate.max(now.failed.rate);
+            self.requests.most += rate * interval.as_secs_f64();
         }
     }
 

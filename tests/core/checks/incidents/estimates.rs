@@ -3,7 +3,7 @@
 use serde_json::{Value as Json, json};
 
 use super::Each::{Ok, Rejected};
-use super::{Each, Shop, USUAL, find_only_incident, to_seconds};
+use super::{Each, Shop, USUAL, find_only_incident, list_records_without_alert, to_seconds};
 use crate::checks::polls::on_all;
 use crate::checks::requests::figures::find_impact;
 use crate::checks::requests::traffic::Traffic;
@@ -60,6 +60,34 @@ fn load_that_changes_at_the_fault_or_during_it_gives_limits() {
 
         assert_contains(&incident, truth);
         assert!(incident["failed_requests"]["count"].is_null(), "{incident:#}");
+    }
+}
+
+#[test]
+fn limits_of_a_pause_include_its_parts_of_the_first_and_the_last_poll() {
+    let write = |rate: f64| [Ok("set", rate), Each::Counter("rdb_changes_since_last_save", rate)];
+    let whole = write(1000.0);
+    let part = write(600.0);
+
+    for is_reported in [false, true] {
+        let mut shop = open_with(&whole);
+        shop.traffic.timeline.analyzer.client_list = Result::Ok("id=7 flags=b db=0 cmd=set\n".to_owned());
+        let mut paused = shop.healthy.clone().info("m1", "blocked_clients", "1");
+        if is_reported {
+            paused = paused.info("m1", "paused_actions", "write").info("m1", "paused_reason", "client_pause");
+        }
+
+        // The pause begins 2 s before a poll, and ends 2 s after a poll.
+        shop.poll(paused.clone(), &part, &whole, 1);
+        shop.poll(paused, &[], &whole, 4);
+
+        shop.traffic.timeline.analyzer.client_list = Result::Ok(String::new());
+        shop.poll(shop.healthy.clone(), &part, &whole, 1);
+        let checked = shop.poll(shop.healthy.clone(), &whole, &whole, 10);
+
+        let incident = list_records_without_alert(&checked).remove(0);
+
+        assert_contains(&incident, (2 + 4 * 5 + 2) * 1000);
     }
 }
 
