@@ -9,11 +9,11 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::request_sum::RequestSum;
-use rce_cluster::model::client_failures::{ClientFailures, Limited, Timeouts};
+use rce_cluster::model::client_failures::{ClientFailures, FailedRequests, Limited, Timeouts};
 use rce_cluster::model::gap_reason::GapReason;
 use rce_cluster::model::time::MonotonicTime;
 use rce_trackers::MAX_POLL_INTERVALS;
-use rce_trackers::requests::{compute_deviation, has_changed};
+use rce_trackers::requests::{compute_deviation, divide, has_changed};
 
 /// The longest time without samples that is estimated from the rates before and after it.
 const MAX_BRIDGED: Duration = Duration::from_secs(120);
@@ -256,8 +256,8 @@ impl Harm {
 
         let uncovered = span.as_secs_f64() - covered;
         if uncovered > interval.as_secs_f64() / 2.0 {
-            let earlier = limit_by_chance(before.failed.rate, interval);
-            let later = limit_by_chance(now.failed.rate, interval);
+            let earlier = limit_failure_rate(&before.failed, interval);
+            let later = limit_failure_rate(&now.failed, interval);
             self.requests.add_change(earlier, later, uncovered);
         }
     }
@@ -341,8 +341,15 @@ impl Harm {
     }
 }
 
-/// Returns the limits of a rate that a single poll has shown: two standard deviations of its count below and above the rate.
-fn limit_by_chance(rate: f64, interval: Duration) -> Limited {
-    let chance = 2.0 * compute_deviation(rate, interval.as_secs_f64());
-    Limited { least: (rate - chance).max(0.0), likely: rate, most: rate + chance }
+/// Returns the limits of the failed requests per second that a single poll has shown: two standard deviations of their count below and
+/// above the rate. Errors that may be repeats of one request count only in the upper limit.
+fn limit_failure_rate(failed: &FailedRequests, interval: Duration) -> Limited {
+    let chance = 2.0 * compute_deviation(failed.rate, interval.as_secs_f64());
+    let distinct = 1.0 - divide(failed.repeats, failed.counted + failed.missing);
+
+    Limited {
+        least: (failed.rate - chance).max(0.0) * distinct,
+        likely: failed.rate * distinct,
+        most: failed.rate + chance,
+    }
 }

@@ -216,6 +216,19 @@ fn errors_of_a_client_that_tries_again_are_not_each_a_request() {
 }
 
 #[test]
+fn errors_of_a_client_that_tries_again_are_not_each_a_request_while_the_exporter_is_away() {
+    let mut shop = Shop::open();
+    let tried_three_times = [USUAL[0], Rejected("set", "OOM", 90.0)];
+
+    shop.poll(shop.healthy.clone(), &tried_three_times, &USUAL, 10);
+    shop.traffic.timeline.restart(20);
+    shop.poll(shop.healthy.clone(), &tried_three_times, &USUAL, 10);
+    let incident = find_only_incident(&shop.serve(8));
+
+    assert_contains(&incident, 30 * (50 + 20 + 50));
+}
+
+#[test]
 fn traffic_that_has_just_ended_leaves_only_an_upper_limit() {
     let mut shop = open_with(&[Ok("get", 1.0)]);
     serve(&mut shop, &[], 2);
