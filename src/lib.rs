@@ -5,7 +5,7 @@
 //!
 //! # Compatibility
 //!
-//! Code that uses the public items of 0.3.0 to 0.10.0 compiles with every later version. Functions, methods, constants, fields and
+//! Code that uses the public items of 0.3.0 to 0.11.0 compiles with every later version. Functions, methods, constants, fields and
 //! enum variants keep their paths and types. Types keep the traits that they implement. But later versions may add items, so
 //! follow these rules:
 //!
