@@ -38,7 +38,7 @@ mod compare {
 use compare::instructions::{count_among_clusters, count_poll_and_scrape};
 use compare::large_cluster;
 use measure::table::{Table, figure, publish, updates};
-use redis_cluster_exporter::run::open_files_limit::raise_limit;
+use rce_daemon::run::open_files_limit::raise_limit;
 
 fn main() {
     let (flags, paths): (Vec<String>, Vec<String>) =

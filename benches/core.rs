@@ -17,20 +17,20 @@ use std::time::{Duration, Instant};
 
 use common::simulated_cluster::{Cluster, START};
 use divan::{AllocProfiler, Bencher};
-use redis_cluster_exporter::checks::{self, Context};
-use redis_cluster_exporter::commands::{CommandId, Replies};
-use redis_cluster_exporter::history::History;
-use redis_cluster_exporter::http::gzip::GzipWriter;
-use redis_cluster_exporter::maintenance::ok_to_stop::StopSimulation;
-use redis_cluster_exporter::maintenance::restart_plan::plan_restart;
-use redis_cluster_exporter::metrics::{self, ExpositionFormat};
-use redis_cluster_exporter::model::address::AddressTranslator;
-use redis_cluster_exporter::model::cluster_view::{ClusterView, build_view};
-use redis_cluster_exporter::model::node_snapshot::NodeSnapshot;
-use redis_cluster_exporter::model::service::ServiceSettings;
-use redis_cluster_exporter::parse::{ParseCache, parse_replies};
-use redis_cluster_exporter::poll_result::{AnalysisSettings, PollResult, analyze};
-use redis_cluster_exporter::status::{self, ClusterStatus};
+use rce_analysis::history::History;
+use rce_analysis::maintenance::ok_to_stop::StopSimulation;
+use rce_analysis::maintenance::restart_plan::plan_restart;
+use rce_analysis::poll_result::{AnalysisSettings, PollResult, analyze};
+use rce_cluster::commands::{CommandId, Replies};
+use rce_cluster::model::address::AddressTranslator;
+use rce_cluster::model::cluster_view::{ClusterView, build_view};
+use rce_cluster::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::service::ServiceSettings;
+use rce_cluster::parse::{ParseCache, parse_replies};
+use rce_daemon::http::gzip::GzipWriter;
+use rce_diagnosis::checks::{self, Context};
+use rce_output::metrics::{self, ExpositionFormat};
+use rce_output::status::{self, ClusterStatus};
 
 #[global_allocator]
 static ALLOCATIONS: AllocProfiler = AllocProfiler::system();

@@ -53,7 +53,7 @@ use common::real_servers::{available, server};
 use peer::pass::{MeasuredProgram, PassCost, Passes};
 use peer::twin_clusters::TwinClusters;
 use peer::{hang, tables, watched_keys};
-use redis_cluster_exporter::run::open_files_limit::raise_limit;
+use rce_daemon::run::open_files_limit::raise_limit;
 
 /// The numbers of nodes. Half of the nodes are primaries.
 const SIZES: [usize; 3] = [6, 30, 100];

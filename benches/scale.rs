@@ -45,7 +45,7 @@ use std::time::Duration;
 
 use common::simulated_servers::Shape;
 use measure::exporter::{COUNT_KEYS_ONCE, Pace};
-use redis_cluster_exporter::run::open_files_limit::raise_limit;
+use rce_daemon::run::open_files_limit::raise_limit;
 use scale::run::{SizeResults, run};
 use scale::{serve, tables};
 

@@ -19,9 +19,9 @@ use std::hint::black_box;
 use std::time::{Duration, Instant};
 
 use common::simulated_cluster::Cluster;
-use redis_cluster_exporter::history::History;
-use redis_cluster_exporter::poll_result::{AnalysisSettings, analyze};
-use redis_cluster_exporter::storage::StateFile;
+use rce_analysis::history::History;
+use rce_analysis::poll_result::{AnalysisSettings, analyze};
+use rce_daemon::storage::StateFile;
 
 /// Runs of each measurement. The median is printed.
 const RUNS: usize = 21;

@@ -6,7 +6,7 @@ use std::process::Command;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use redis_cluster_exporter::model::slots::SLOT_COUNT;
+use rce_cluster::model::slots::SLOT_COUNT;
 use tempfile::TempDir;
 
 use crate::common::simulated_servers::{Fleet, Shape};

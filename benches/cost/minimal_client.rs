@@ -8,8 +8,8 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
+use rce_cluster::commands::{COMMANDS, Frequency, Need};
 use redis::aio::MultiplexedConnection;
-use redis_cluster_exporter::commands::{COMMANDS, Frequency, Need};
 
 use crate::common::process_usage::Usage;
 use crate::common::real_servers::end;

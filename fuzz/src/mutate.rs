@@ -1,6 +1,6 @@
 //! Mutates RESP so that it usually stays valid RESP, which random changes to bytes rarely achieve.
 
-use redis_cluster_exporter::model::reply::Reply;
+use rce_cluster::model::reply::Reply;
 
 /// Changes bytes at random. Takes the buffer, its used length and the maximum length; returns the new length.
 pub type Bytes = fn(&mut [u8], usize, usize) -> usize;

@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use redis_cluster_exporter::commands::Replies;
-use redis_cluster_exporter::model::info::Info;
-use redis_cluster_exporter::model::node_snapshot::NodeSnapshot;
-use redis_cluster_exporter::model::reply::Reply;
-use redis_cluster_exporter::parse::{self, ParseCache};
+use rce_cluster::commands::Replies;
+use rce_cluster::model::info::Info;
+use rce_cluster::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::reply::Reply;
+use rce_cluster::parse::{self, ParseCache};
 
 use super::Outcome;
 use super::polls::{Poll, judged, node, sound};

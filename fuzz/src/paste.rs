@@ -1,10 +1,8 @@
 //! Checks for pasted text.
 
-use redis_cluster_exporter::paste::{PastedText, judge_texts};
-use redis_cluster_exporter::poll_result::AnalysisSettings;
-use redis_cluster_exporter::status::check_report::{
-    BriefOptions, TextOptions, render_paste_json, render_paste_text,
-};
+use rce_analysis::paste::{PastedText, judge_texts};
+use rce_analysis::poll_result::AnalysisSettings;
+use rce_output::status::check_report::{BriefOptions, TextOptions, render_paste_json, render_paste_text};
 
 use super::Outcome;
 

@@ -46,10 +46,8 @@ pub struct History {
     /// Whether the host names to which clients are directed resolve.
     pub resolved_names: BTreeMap<Arc<str>, bool>,
     /// What the reads of watched keys have added to the counters of the nodes.
-    #[doc(hidden)]
     pub own_reads: OwnReadCounter,
     /// What is known about the watched keys. It is stored here only while a new poller takes over from the previous one.
-    #[doc(hidden)]
     pub key_histories: KeyHistories,
     trackers: Trackers,
     alerts: Alerts,
@@ -65,7 +63,6 @@ pub struct History {
 
 impl History {
     /// Creates the history for polls that are read from captures.
-    #[doc(hidden)]
     pub fn for_captures() -> Self {
         Self { is_from_captures: true, ..Self::default() }
     }
@@ -133,19 +130,16 @@ impl History {
     }
 
     /// Stores the blocked clients of an owner of slots, for the next poll.
-    #[doc(hidden)]
     pub fn add_blocked_clients(&mut self, owner: NodeId, list: Result<BlockedClients, ListFailure>) {
         self.trackers.add_blocked_clients(owner, list);
     }
 
     /// Stores the slow log of a node, for the next polls.
-    #[doc(hidden)]
     pub fn add_slow_log(&mut self, node: NodeId, log: SlowLog) {
         self.trackers.add_slow_log(node, log);
     }
 
     /// Stores the names that DNS has for the address of a node, for the next poll.
-    #[doc(hidden)]
     pub fn add_host_names(&mut self, node: NodeId, names: Vec<String>) {
         self.trackers.host_names.add_lookup(node, names);
     }
@@ -234,7 +228,6 @@ impl History {
     }
 
     /// Lists the primaries on which a step of the status page delays full syncs with `repl-diskless-sync-delay`, or removes that delay.
-    #[doc(hidden)]
     pub fn list_possible_holders(&self) -> impl Iterator<Item = NodeId> {
         self.incidents.list_possible_holders()
     }

@@ -1,6 +1,4 @@
 //! Runs the trackers and the checks on a poll, and derives alerts, incidents and maintenance plans.
-//!
-//! This crate is internal, and its items can change in any version. Use the library `redis_cluster_exporter` instead.
 
 pub mod alerts;
 pub mod history;

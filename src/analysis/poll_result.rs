@@ -2,8 +2,6 @@
 //! [`analyze_snapshots`] does the rest, for live and recorded polls alike. These are pure functions of the replies, the history
 //! and the time; all I/O is done by other modules.
 
-mod released;
-
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -29,7 +27,6 @@ use rce_cluster::parse::{self, ParseCache};
 use rce_diagnosis::checks::failover::count_survived_failures;
 use rce_diagnosis::checks::{self, CheckResult, CheckSettings, Context, Note};
 use rce_trackers::HistorySummary;
-pub use released::{OtherClusterIds, run_checks, view_from_replies};
 
 /// Settings of one cluster that parsing and checks need.
 #[derive(Clone, Debug, Default)]
@@ -49,7 +46,6 @@ pub struct AnalysisSettings {
     /// Changed severities and disabled checks, by code of the check.
     pub overrides: BTreeMap<String, CheckSettings>,
     /// Whether the series by command are left out of the metrics.
-    #[doc(hidden)]
     pub hides_command_stats: bool,
 }
 
@@ -69,47 +65,35 @@ pub struct PollResult {
     /// The alerts that are known to be due or not due. An alert is left out while its state is undecided.
     pub alerts: Vec<Alert>,
     /// One problem for each firing check, causes first.
-    #[doc(hidden)]
     pub problems: Vec<OpenProblem>,
     /// The findings of each node, the most urgent first.
-    #[doc(hidden)]
     pub node_findings: Vec<NodeFinding>,
     /// The limit of each replica's lag in bytes, by the index of the member.
-    #[doc(hidden)]
     pub lag_limits: Vec<Option<u64>>,
     /// The thresholds in force.
-    #[doc(hidden)]
     pub limits: Limits,
     /// What clients notice now, by effect; `None` if too few nodes replied to tell.
     pub impact: Option<[Impact; Effect::EXPORTED.len()]>,
     /// The slots without a live owner, by reason; `None` if the replies do not show whether there are any.
-    #[doc(hidden)]
     pub uncovered: Option<[(&'static str, SlotSet); 6]>,
     /// Whether enough voting primaries replied to state that a fault is absent from the whole cluster.
-    #[doc(hidden)]
     pub has_majority: bool,
     /// How many failures each shard survives.
     pub redundancy: Vec<checks::Redundancy>,
     /// Remarks about this poll that are no findings and affect no check.
     pub notes: Vec<Note>,
     /// The incidents of the last 30 days, newest first.
-    #[doc(hidden)]
     pub incidents: Vec<Arc<Incident>>,
     /// The incidents with steps that still help, also those without a record.
-    #[doc(hidden)]
     pub remaining_work: Vec<Arc<Incident>>,
     /// Whether the series by command are left out of the metrics.
-    #[doc(hidden)]
     pub hides_command_stats: bool,
     /// The configured owner and environment.
-    #[doc(hidden)]
     pub labels: ClusterLabels,
     /// The alerts that were due when the owner or the environment changed.
-    #[doc(hidden)]
     pub former_alerts: Vec<FormerAlert>,
     /// Whether the cluster is unreachable together with many others. It is set when the result is published; see
     /// [`UnreachableClusters::update`](crate::unreachable_together::UnreachableClusters::update).
-    #[doc(hidden)]
     pub is_unreachable_together: Option<bool>,
 }
 
@@ -123,7 +107,6 @@ impl PollResult {
     }
 
     /// The number of slots with a live owner, if it is known.
-    #[doc(hidden)]
     pub fn count_covered_slots(&self) -> Option<u32> {
         let uncovered: u32 = self.uncovered.as_ref()?.iter().map(|(_, slots)| slots.len()).sum();
         Some(u32::from(SLOT_COUNT).saturating_sub(uncovered))
@@ -164,7 +147,6 @@ pub fn parse_all_nodes(
 }
 
 /// Like [`parse_all_nodes`], with the cause of each error.
-#[doc(hidden)]
 pub fn parse_all_nodes_with_causes<'a>(
     nodes: impl ExactSizeIterator<Item = (&'a Replies, Option<ErrorCause>)>,
     cache: &mut ParseCache,
@@ -200,7 +182,6 @@ pub struct Snapshots {
     /// The result of [`Self::join`], if the caller has it already: a live poll needs it to find new nodes.
     pub joined: Option<ClusterView>,
     /// The times in which the exporter did not run, or had no network, while it waited for replies.
-    #[doc(hidden)]
     pub own_pauses: Vec<OwnPause>,
 }
 

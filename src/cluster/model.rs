@@ -29,7 +29,6 @@ pub mod node_snapshot;
 pub mod operator;
 pub mod persistence;
 pub mod plural;
-mod released;
 pub mod reply;
 pub mod replying_node;
 pub mod server_version;

@@ -15,7 +15,6 @@ use clap::{Arg, Args, Command, CommandFactory, Parser};
 
 pub use completions::{CompletedShell, write_completions};
 pub use export::Export;
-#[doc(hidden)]
 pub use export::{ReceiverArguments, Scrape};
 pub use maintenance::{OkToStop, Plan, PlanDrain, PlanRebalance, PlanRestart};
 pub use mistaken_commands::explain_mistaken_command;
@@ -77,7 +76,6 @@ pub enum Subcommand {
     ///
     /// The exit code is 0 if the
     /// result is there, 1 if the operation was refused or has failed, and 3 if the cluster cannot be reached
-    #[doc(hidden)]
     Repair(rce_diagnosis::operations::arguments::Repair),
     /// Write the files for a monitoring setup into a directory: alert rules, dashboards, the command that creates the ACL user,
     /// and configurations for the exporter, Prometheus and Alertmanager
@@ -95,7 +93,6 @@ pub enum Subcommand {
     /// Print the ACL permissions that the exporter needs, and all commands that it sends; with --config.file, also for the watched keys
     Access,
     /// Print the script with which a shell completes commands and flags
-    #[doc(hidden)]
     Completions {
         /// The shell
         shell: CompletedShell,
@@ -113,7 +110,6 @@ pub struct CheckArguments {
     pub format: ReportFormat,
     /// Print the whole report, also on a terminal: the steps of all problems, the evidence, and the checks without a result
     #[arg(long, short)]
-    #[doc(hidden)]
     pub verbose: bool,
     /// What to check instead of live nodes: a file with CLUSTER NODES, CLUSTER INFO, INFO, a nodes.conf or the output of
     /// `redis-cli --cluster check`; a folder of such files; `-` for standard input; or a capture. Can be repeated; give captures
@@ -130,7 +126,6 @@ pub enum ReportFormat {
     /// JSON.
     Json,
     /// Plain text for one screen. Only `check` has it.
-    #[doc(hidden)]
     #[value(skip)]
     Brief,
 }

@@ -1,6 +1,4 @@
 //! Runs the exporter with its HTTP server, log and state files, and all commands that only read.
-//!
-//! This crate is internal, and its items can change in any version. Use the library `redis_cluster_exporter` instead.
 
 #![warn(clippy::needless_for_each)]
 

@@ -52,7 +52,6 @@ pub struct LogControl {
 
 impl LogControl {
     /// For a log on standard error: begins each line with its priority, if that stream goes to the journal of systemd.
-    #[doc(hidden)]
     pub fn adapt_to_journal(&self) {
         self.has_priorities.store(journal::is_standard_error(), Relaxed);
     }

@@ -22,7 +22,6 @@ pub mod check_report {
     pub use crate::status::facts::verdict::{Verdict, compute_paste_verdict, compute_verdict, worst_verdict};
     pub use crate::status::json::check_report::{add_labels, render_json};
     pub use crate::status::json::paste::render_paste_json;
-    #[doc(hidden)]
     pub use crate::status::terminal::brief::BriefOptions;
     pub use crate::status::terminal::check_report::{TextOptions, render_text};
     pub use crate::status::terminal::paste::render_paste_text;

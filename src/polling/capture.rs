@@ -73,7 +73,6 @@ pub fn read(dir: &Path) -> Result<Vec<(String, Replies)>, CaptureError> {
 }
 
 /// Like [`read`], with the recorded cause of each error.
-#[doc(hidden)]
 pub fn read_with_causes(dir: &Path) -> Result<Vec<(String, ClassifiedReplies)>, CaptureError> {
     let mut nodes = Vec::new();
     for path in list_directory(dir)? {
@@ -231,7 +230,6 @@ pub fn write(dir: &Path, replies: &[Replies]) -> Result<usize, CaptureError> {
 }
 
 /// Like [`write()`], and records the cause of each error.
-#[doc(hidden)]
 pub fn write_with_causes<'a>(
     dir: &Path,
     nodes: impl ExactSizeIterator<Item = (&'a Replies, Option<ErrorCause>)>,

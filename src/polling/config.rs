@@ -109,7 +109,6 @@ pub struct Config {
     /// Probable mistakes that do not keep the exporter from starting, in the form of [`ConfigErrors`].
     pub warnings: Vec<String>,
     /// The directory of the state files; `None` if nothing is stored.
-    #[doc(hidden)]
     pub storage_path: Option<PathBuf>,
 }
 
@@ -173,7 +172,6 @@ pub struct Cluster {
 
 impl Cluster {
     /// Whether one of these addresses is a seed of the cluster.
-    #[doc(hidden)]
     pub fn has_any_seed(&self, addresses: &[Target]) -> bool {
         self.seeds.iter().any(|seed| addresses.contains(seed))
     }
@@ -200,7 +198,6 @@ pub struct Tls {
     pub insecure_skip_verify: bool,
     /// Whether `tls` was given without a value, which meant off in 0.2.0 and on in 0.3.0. The exporter then tries TLS first. It falls back
     /// to plain text if the servers speak no TLS and no credentials are configured.
-    #[doc(hidden)]
     #[serde(skip)]
     pub is_ambiguous: bool,
 }

@@ -115,7 +115,6 @@ impl Resolver {
     }
 
     /// The names of an address, without a dot at the end; `None` if no DNS server replied.
-    #[doc(hidden)]
     pub async fn find_names(&self, ip: IpAddr) -> Option<Vec<String>> {
         let configured = self.load_config().ok()?;
         let name = Name::from(ip);

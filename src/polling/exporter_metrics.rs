@@ -4,7 +4,6 @@
 
 mod families;
 pub mod process;
-mod released;
 
 use std::collections::BTreeMap;
 use std::sync::atomic::AtomicBool;
@@ -17,7 +16,6 @@ use prometheus_client::registry::Registry;
 use rce_cluster::model::errors::QueryError;
 use rce_cluster::model::time::{MonotonicTime, WallClock};
 use rce_output::metrics::{ExpositionFormat, SeriesSet};
-pub use released::OpenConnection;
 
 /// The exporter's metrics about itself.
 #[derive(Debug)]
@@ -73,10 +71,8 @@ pub struct ClusterCounters {
     /// New connections to nodes.
     pub connects: Counter,
     /// Successful saves of the cluster's state file.
-    #[doc(hidden)]
     pub saves: Counter,
     /// Failed saves of the cluster's state file.
-    #[doc(hidden)]
     pub failed_saves: Counter,
     errors: [Counter; QueryError::KINDS.len()],
 }
@@ -144,7 +140,6 @@ impl ExporterMetrics {
     }
 
     /// Like [`Self::collector`], for one set of series.
-    #[doc(hidden)]
     pub fn collector_of_set(
         &self,
         set: SeriesSet,

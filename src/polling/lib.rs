@@ -1,6 +1,4 @@
 //! Reads the configuration, and queries the nodes of a cluster again and again.
-//!
-//! This crate is internal, and its items can change in any version. Use the library `redis_cluster_exporter` instead.
 
 #![warn(clippy::needless_for_each)]
 

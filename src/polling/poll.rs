@@ -173,7 +173,6 @@ impl Poller {
     }
 
     /// Leaves out commands that the nodes are known to lack.
-    #[doc(hidden)]
     pub fn without_commands(mut self, unsupported: Vec<CommandId>) -> Self {
         self.schedule.unsupported = unsupported;
         self
@@ -188,7 +187,6 @@ impl Poller {
     }
 
     /// Saves memory by leaving out of the snapshots the values that only users of the library read.
-    #[doc(hidden)]
     pub fn with_small_snapshots(mut self) -> Self {
         self.nodes.kept = Kept::UsedValues;
         self
@@ -207,7 +205,6 @@ impl Poller {
     }
 
     /// Like [`Self::run`], but `publish` also gets the history after each poll.
-    #[doc(hidden)]
     pub async fn run_with_history(
         &mut self,
         mut publish: impl FnMut(PollResult, &History),

@@ -49,7 +49,6 @@ pub struct QueryOptions<'a> {
     /// Slots whose keys are counted, with `CLUSTER COUNTKEYSINSLOT`.
     pub count_slots: &'a [u16],
     /// Commands that the node is known to lack.
-    #[doc(hidden)]
     pub unsupported: &'a [CommandId],
 }
 

@@ -12,8 +12,6 @@
 //! | A loss that the flags do not state is refused. | `session.rs` |
 //! | Nothing is deleted before its copy is safe. | `replicas.rs`, `session/side_files.rs` |
 //! | Success is read from the servers at the end, and a failure names the way forward. | `session/proof.rs`, `session/way_forward.rs` |
-//!
-//! This crate is internal, and its items can change in any version. Use the library `redis_cluster_exporter` instead.
 
 #![warn(clippy::needless_for_each)]
 #![allow(clippy::disallowed_methods, reason = "part of the shell: each wait has a time limit")]

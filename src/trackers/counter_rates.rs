@@ -161,7 +161,6 @@ impl Counter {
 pub struct CounterRates {
     rates: [Option<f64>; Counter::ALL.len()],
     /// The rates of the cluster bus counters. They are all 0 while the rate of `GossipMessages` is unknown.
-    #[doc(hidden)]
     pub bus: BusRates,
 }
 

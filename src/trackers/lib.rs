@@ -1,8 +1,6 @@
 //! Compares each poll of a cluster with the earlier ones, for everything that a single poll cannot show: failovers, full
 //! syncs, lost keys, rates. The submodules name the checks that report what they detect. Trackers read only views: what
 //! checks find and which alerts are due has no effect on them.
-//!
-//! This crate is internal, and its items can change in any version. Use the library `redis_cluster_exporter` instead.
 
 pub(crate) mod addresses;
 pub mod bus_counters;

@@ -181,7 +181,6 @@ pub struct NodeStates {
 impl NodeStates {
     /// Lists the nodes that still have an emergency value from an outage. Their settings must be read again soon, or the value would
     /// still be reported after it was set back.
-    #[doc(hidden)]
     pub fn list_with_emergency_values(&self, view: &ClusterView) -> Vec<NodeId> {
         let mut nodes = Vec::new();
         for ((id, setting), change) in &self.changed_settings {

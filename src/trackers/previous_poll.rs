@@ -93,7 +93,6 @@ impl PreviousPoll {
     }
 
     /// Whether the value that `read` returns has grown since the previous reply. Use it for values that `CONFIG RESETSTAT` does not reset.
-    #[doc(hidden)]
     pub fn has_advanced(&self, node: Node<'_>, read: impl Fn(&NodeSnapshot) -> Option<u64>) -> bool {
         let before = self.find_span(node.index, node.snapshot).and_then(|(_, previous)| read(previous));
         let growth = read(node.snapshot).zip(before).and_then(|(now, before)| measure_growth(now, before));

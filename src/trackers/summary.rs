@@ -40,7 +40,6 @@ pub struct HistorySummary {
     /// Replication lag, by index of the member.
     pub replication_lags: Vec<Option<ReplicationLag>>,
     /// Details of each replication lag, by index of the member.
-    #[doc(hidden)]
     pub lag_details: Vec<Option<LagDetails>>,
     /// Clock offset of each member, by its index; `None` if it did not report its time.
     pub clock_offsets: Vec<Option<ClockOffset>>,
@@ -57,22 +56,18 @@ pub struct HistorySummary {
     /// Failovers of the last 24 hours, oldest first, at most [`HistorySummary::MAX_FAILOVERS`].
     pub failovers: Vec<Failover>,
     /// Restarts of the last 24 hours, oldest first.
-    #[doc(hidden)]
     pub restarts: Arc<Vec<Restart>>,
     /// The traffic of shards that have failed over lately, if they had enough commands before the failover for a comparison.
     pub failover_traffic: Vec<FailoverTraffic>,
     /// The new primaries that get fewer commands than expected after a failover, because some clients have not found them yet.
-    #[doc(hidden)]
     pub unfound_primaries: Vec<NodeId>,
     /// Whether the commands of a shard seem to be back after its failover, but further polls must confirm that.
-    #[doc(hidden)]
     pub is_traffic_returning: bool,
     /// The limits that nodes will reach, the earliest first; up to a minute old.
     pub forecasts: Arc<[Forecast]>,
     /// Open migrations, with the times when they were first seen and last made progress.
     pub migrations: Vec<OpenMigration>,
     /// What `MIGRATE` has done since the slots of each open migration were opened.
-    #[doc(hidden)]
     pub migrate_calls: CallsByMigration,
     /// Speed and progress of the slots that move now, by source and target.
     pub transfers: Vec<SlotTransfer>,
@@ -88,7 +83,6 @@ pub struct HistorySummary {
     /// joined since.
     pub removed: BTreeSet<NodeId>,
     /// The owners of slots whose replicas have all failed, even if those were forgotten since.
-    #[doc(hidden)]
     pub with_failed_replicas: BTreeSet<NodeId>,
     /// Full syncs and exceeded output buffers of the last hour, oldest first.
     pub full_syncs: Vec<FullSyncs>,
@@ -123,61 +117,43 @@ pub struct HistorySummary {
     /// Bytes per second in each node's replication stream, over the last minute; by index of the member.
     pub write_rates: Vec<Option<f64>>,
     /// Like `write_rates`, but a rate keeps its value while it changes only a little.
-    #[doc(hidden)]
     pub settled_write_rates: Vec<Option<f64>>,
     /// Growth rates of each node's counters over the last minute; by index of the member.
     pub counter_rates: Vec<CounterRates>,
     /// The messages that wait on the cluster bus, for the nodes that have any.
-    #[doc(hidden)]
     pub bus_queues: BTreeMap<NodeId, BusQueue>,
     /// The slots that keep busy nodes busy, by node address; only while a check reports the load of the node.
     pub hot_slots: BTreeMap<Target, Vec<HotSlot>>,
     /// Commands per second of each owner of slots when the cluster was last healthy; empty if that was not observed.
     pub healthy_rates: Arc<[OwnerRate]>,
     /// The requests of applications, by index of the member.
-    #[doc(hidden)]
     pub requests: Vec<NodeRequests>,
     /// How busy and how fast the members are, by their index.
-    #[doc(hidden)]
     pub loads: Vec<NodeLoad>,
     /// The recent stalls, oldest first.
-    #[doc(hidden)]
     pub stalls: Vec<Stall>,
-    #[doc(hidden)]
     pub flushes: Flushes,
-    #[doc(hidden)]
     pub write_pauses: WritePauses,
     /// The signs that a member does not serve its clients, by its index.
-    #[doc(hidden)]
     pub signs: Vec<ServiceSigns>,
     /// What the counters of nodes show about new connections; only of nodes to which a probe or the query has failed.
-    #[doc(hidden)]
     pub new_connections: BTreeMap<NodeId, NewConnections>,
     /// The slot with most keys of each owner of slots, where that is known.
-    #[doc(hidden)]
     pub fullest_slots: BTreeMap<NodeId, FullestSlot>,
     /// The recent work of active defragmentation, on the nodes that use it.
-    #[doc(hidden)]
     pub defragmentation: BTreeMap<NodeId, Defragmentation>,
     /// The nodes with a `maxmemory` whose resident memory grows, although their used memory does not.
-    #[doc(hidden)]
     pub resident_growth: BTreeMap<NodeId, ResidentGrowth>,
     /// An upper bound for the mean size of a key with a TTL, in bytes, for each node with a `volatile-*` policy where it is known.
-    #[doc(hidden)]
     pub sizes_of_keys_with_ttl: BTreeMap<NodeId, f64>,
     /// Whether the polls are read from captures, so that no further poll can follow.
-    #[doc(hidden)]
     pub is_from_captures: bool,
     /// The hit rate and the evictions of each shard.
-    #[doc(hidden)]
     pub hit_rates: BTreeMap<Arc<str>, HitRate>,
     /// The buffer whose growth causes the forecast of a node's memory, or of the memory of its host.
-    #[doc(hidden)]
     pub growing_buffers: BTreeMap<NodeId, NodeBuffer>,
-    #[doc(hidden)]
     pub times: FactTimes,
     /// The load of each shard in the last half hour.
-    #[doc(hidden)]
     pub shard_series: ShardSeries,
 }
 

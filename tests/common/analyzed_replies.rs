@@ -3,12 +3,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use redis_cluster_exporter::commands::Replies;
-use redis_cluster_exporter::history::History;
-use redis_cluster_exporter::metrics::{self, ExpositionFormat};
-use redis_cluster_exporter::model::address::AddressTranslator;
-use redis_cluster_exporter::poll_result::{self, AnalysisSettings, PollResult};
-use redis_cluster_exporter::status::check_report;
+use rce_analysis::history::History;
+use rce_analysis::poll_result::{self, AnalysisSettings, PollResult};
+use rce_cluster::commands::Replies;
+use rce_cluster::model::address::AddressTranslator;
+use rce_output::metrics::{self, ExpositionFormat};
+use rce_output::status::check_report;
 
 use super::samples::Samples;
 

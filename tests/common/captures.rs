@@ -4,8 +4,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
-use redis_cluster_exporter::capture;
-use redis_cluster_exporter::commands::Replies;
+use rce_cluster::commands::Replies;
+use rce_polling::capture;
 
 static RECORDED: LazyLock<PathBuf> =
     LazyLock::new(|| unpack(include_bytes!("../data/captures/recorded.tar.xz")));

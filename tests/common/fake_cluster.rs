@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use redis_cluster_exporter::commands::{CommandId, Replies};
-use redis_cluster_exporter::model::reply::Reply;
+use rce_cluster::commands::{CommandId, Replies};
+use rce_cluster::model::reply::Reply;
 use tokio::runtime::{Builder, Runtime};
 
 use super::fake_node::{CannedReplies, FakeNode};

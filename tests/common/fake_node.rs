@@ -14,8 +14,8 @@ use std::path::Path;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use redis_cluster_exporter::model::address::{Address, Target};
-use redis_cluster_exporter::model::reply::Reply;
+use rce_cluster::model::address::{Address, Target};
+use rce_cluster::model::reply::Reply;
 use tokio::net::{TcpListener, UnixListener};
 use tokio::sync::watch;
 use tokio::task::JoinSet;

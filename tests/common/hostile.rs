@@ -3,8 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use redis_cluster_exporter::commands::{CommandId, CommandReply, Replies};
-use redis_cluster_exporter::model::reply::Reply;
+use rce_cluster::commands::{CommandId, CommandReply, Replies};
+use rce_cluster::model::reply::Reply;
 
 use super::simulated_cluster::{Cluster, START};
 

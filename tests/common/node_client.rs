@@ -5,14 +5,14 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use redis_cluster_exporter::commands::{ClassifiedReplies, Replies};
-use redis_cluster_exporter::config::{Cluster, Credentials, Secret};
-use redis_cluster_exporter::dns::Resolver;
-use redis_cluster_exporter::model::address::Target;
-use redis_cluster_exporter::model::check_limits::{Expect, Limits};
-use redis_cluster_exporter::model::service::ServiceSettings;
-use redis_cluster_exporter::query::{Connector, NodeClient};
-use redis_cluster_exporter::schedule::QueryOptions;
+use rce_cluster::commands::{ClassifiedReplies, Replies};
+use rce_cluster::model::address::Target;
+use rce_cluster::model::check_limits::{Expect, Limits};
+use rce_cluster::model::service::ServiceSettings;
+use rce_polling::config::{Cluster, Credentials, Secret};
+use rce_polling::dns::Resolver;
+use rce_polling::query::{Connector, NodeClient};
+use rce_polling::schedule::QueryOptions;
 
 /// The timeout of a query.
 pub const TIMEOUT: Duration = Duration::from_millis(400);

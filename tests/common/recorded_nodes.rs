@@ -2,9 +2,9 @@
 
 use std::sync::{Arc, LazyLock};
 
-use redis_cluster_exporter::commands::Replies;
-use redis_cluster_exporter::model::node_snapshot::NodeSnapshot;
-use redis_cluster_exporter::parse::{self, ParseCache};
+use rce_cluster::commands::Replies;
+use rce_cluster::model::node_snapshot::NodeSnapshot;
+use rce_cluster::parse::{self, ParseCache};
 
 use super::captures::{self, State};
 use super::naive_parser::Files;

@@ -13,12 +13,12 @@ mod replies;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use redis_cluster_exporter::commands::CommandId;
-use redis_cluster_exporter::model::address::{Address, Target};
-use redis_cluster_exporter::model::cluster_nodes::{FailureFlag, NodeId, SlotDirection};
-use redis_cluster_exporter::model::errors::QueryError;
-use redis_cluster_exporter::model::slots::{SLOT_COUNT, SlotSet};
-use redis_cluster_exporter::model::time::MonotonicTime;
+use rce_cluster::commands::CommandId;
+use rce_cluster::model::address::{Address, Target};
+use rce_cluster::model::cluster_nodes::{FailureFlag, NodeId, SlotDirection};
+use rce_cluster::model::errors::QueryError;
+use rce_cluster::model::slots::{SLOT_COUNT, SlotSet};
+use rce_cluster::model::time::MonotonicTime;
 
 /// Time of the first poll.
 pub(crate) const START: MonotonicTime = MonotonicTime(1_760_000_000_000_000);

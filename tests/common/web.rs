@@ -7,13 +7,13 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use arc_swap::ArcSwap;
-use redis_cluster_exporter::exporter_metrics::ExporterMetrics;
-use redis_cluster_exporter::history::History;
-use redis_cluster_exporter::http::{
+use rce_analysis::history::History;
+use rce_analysis::poll_result::{AnalysisSettings, PollResult, analyze};
+use rce_cluster::model::time::{MonotonicTime, WallClock};
+use rce_daemon::http::{
     self, AccessControl, AppState, Clusters, ConnectionLimits, ReloadRequest, ServedCluster,
 };
-use redis_cluster_exporter::model::time::{MonotonicTime, WallClock};
-use redis_cluster_exporter::poll_result::{AnalysisSettings, PollResult, analyze};
+use rce_polling::exporter_metrics::ExporterMetrics;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{mpsc, oneshot, watch};

@@ -1,4 +1,4 @@
-//! Tests that the library and the program keep everything that `tests/released/` records of the released versions.
+//! Tests that the program keeps everything that `tests/released/` records of the released versions.
 #![allow(
     clippy::disallowed_methods,
     clippy::expect_used,
@@ -13,5 +13,4 @@
 #[path = "../common/mod.rs"]
 #[allow(dead_code, unreachable_pub, reason = "each test program uses its part")]
 mod common;
-mod library;
 mod program;

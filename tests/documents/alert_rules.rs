@@ -18,18 +18,18 @@ use std::sync::LazyLock;
 
 use crate::common::golden::golden;
 use crate::common::real_servers::available;
-use redis_cluster_exporter::checks::{CHECKS, Check};
-use redis_cluster_exporter::generated::{self, alert_name};
+use rce_diagnosis::checks::{CHECKS, Check};
+use rce_output::generators::{self, alert_name};
 use serde_json::Value;
 
 /// Path and text of all generated files.
 fn generated_files() -> [(&'static str, String); 5] {
     [
-        ("alerts/health.rules.yml", generated::health_rules()),
+        ("alerts/health.rules.yml", generators::health_rules()),
         ("alerts/tests/health.test.yml", promtool::health_tests()),
-        ("alerts/alertmanager.example.yml", generated::alertmanager_example()),
-        ("alerts/notifications.tmpl", generated::notification_templates()),
-        ("alerts/chart-routes.json", generated::operator_config().unwrap()),
+        ("alerts/alertmanager.example.yml", generators::alertmanager_example()),
+        ("alerts/notifications.tmpl", generators::notification_templates()),
+        ("alerts/chart-routes.json", generators::operator_config().unwrap()),
     ]
 }
 
@@ -155,7 +155,7 @@ fn comment_of_each_rule_has_condition_limits_hold_and_existing_metrics() {
 
         let hold = match check {
             Some(check) if check.hold.is_zero() => "0s".to_owned(),
-            Some(check) => generated::format_duration(check.hold),
+            Some(check) => generators::format_duration(check.hold),
             None => alert["for"].as_str().unwrap().to_owned(),
         };
 

@@ -19,7 +19,7 @@ mod zoom;
 
 use crate::common::golden::golden;
 use file::{Dashboard, Panel, all_dashboards};
-use redis_cluster_exporter::generated::generate_dashboards;
+use rce_output::generators::generate_dashboards;
 
 /// Fails with all problems at once.
 fn assert_no_problems(problems: &[String]) {

@@ -15,9 +15,9 @@ use std::path::Path;
 
 use crate::common::golden::golden;
 use crate::common::tools::run;
+use rce_daemon::cli::Cli;
 use rce_diagnosis::advice::host_actions::ACTION_KINDS;
 use rce_diagnosis::checks::NOTE_CODES;
-use redis_cluster_exporter::cli::Cli;
 
 #[test]
 fn generated_tables_are_up_to_date() {

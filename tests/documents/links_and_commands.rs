@@ -11,9 +11,9 @@ use std::process::Command;
 use crate::common::config_example::config_keys;
 use crate::common::real_servers::available;
 use commands::command_problem;
+use rce_cluster::model::errors::QueryError;
+use rce_polling::config::{self, PREFIX, Sources};
 use reader::{Document, absolute, all_documents, files_below};
-use redis_cluster_exporter::config::{self, PREFIX, Sources};
-use redis_cluster_exporter::model::errors::QueryError;
 
 /// The document about another exporter, whose flags look like ours.
 const ABOUT_OTHERS: &str = "migrating-from-redis-exporter.md";

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use redis_cluster_exporter::generated::notification_templates;
+use rce_output::generators::notification_templates;
 
 use super::alert_rules::alerts;
 use super::dashboards::file::{Dashboard, all_dashboards, text};

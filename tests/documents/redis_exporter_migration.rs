@@ -14,10 +14,10 @@ use crate::common::streams::fill_stream;
 use crate::common::tools::run;
 use counterparts::{ALERTS, METRICS, Metric, OTHER_METRICS};
 use itertools::Itertools;
-use redis_cluster_exporter::checks::CHECKS;
-use redis_cluster_exporter::config::Poll;
-use redis_cluster_exporter::generated::alert_name;
-use redis_cluster_exporter::metrics;
+use rce_diagnosis::checks::CHECKS;
+use rce_output::generators::alert_name;
+use rce_output::metrics;
+use rce_polling::config::Poll;
 use serde_json::{Value, json};
 
 const RULES: &str = "alerts/migration/redis-exporter.rules.yml";

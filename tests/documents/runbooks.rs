@@ -13,10 +13,10 @@ use std::time::Duration;
 use crate::common::golden::golden;
 use crate::common::real_servers::{Cluster, available, cli_program, server};
 use crate::common::recommended_commands::CHANGING;
+use rce_cluster::model::finding::Severity;
 use rce_cluster::model::finding::situation::NO_SITUATION;
-use redis_cluster_exporter::advice::PROCEDURES_PAGE;
-use redis_cluster_exporter::checks::{CHECKS, Check};
-use redis_cluster_exporter::model::finding::Severity;
+use rce_diagnosis::advice::PROCEDURES_PAGE;
+use rce_diagnosis::checks::{CHECKS, Check};
 
 /// Commands that can interrupt clients, delete data or merge clusters. Each has a comment that says so.
 const DANGEROUS: [&str; 16] = [

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use redis_cluster_exporter::metrics::SeriesSet;
+use rce_output::metrics::SeriesSet;
 use serde_json::Value;
 
 use crate::common::tools::files;

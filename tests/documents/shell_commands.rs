@@ -1,8 +1,8 @@
 //! The commands of all runbooks in a shell: each is one program, and no value runs as a command.
 
-use redis_cluster_exporter::advice::PROCEDURES_PAGE;
-use redis_cluster_exporter::checks::CHECKS;
-use redis_cluster_exporter::model::shell_quote::quote_for_shell;
+use rce_cluster::model::shell_quote::quote_for_shell;
+use rce_diagnosis::advice::PROCEDURES_PAGE;
+use rce_diagnosis::checks::CHECKS;
 
 use crate::common::scenario::hostile_names::{HOSTILE, assert_runs_no_name};
 use crate::common::scenario::step_rules::find_shell_syntax;

@@ -25,10 +25,8 @@ pub struct Alert {
     /// on a second line.
     pub text: Option<Arc<str>>,
     /// Whether the alert is due only because of planned work; `None` if its check never reports such work.
-    #[doc(hidden)]
     pub is_planned: Option<bool>,
     /// The parts of the text. The parts about the end of a problem outlast the alert for a few minutes.
-    #[doc(hidden)]
     pub message: Option<Arc<Message>>,
 }
 

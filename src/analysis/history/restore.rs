@@ -39,7 +39,6 @@ pub(super) struct RestoreProgress {
 impl History {
     /// Returns the state after the last poll. Returns `None` if the state file must not be replaced: nothing is known yet, or the
     /// state in the file still waits for the nodes to reply.
-    #[doc(hidden)]
     pub fn to_state(&self, seeds: &[Target]) -> Option<SavedState> {
         if self.restore.waiting.is_some() {
             return None;
@@ -61,7 +60,6 @@ impl History {
     }
 
     /// A history that continues with a state. `seeds` are those that are configured now.
-    #[doc(hidden)]
     pub fn from_state(state: SavedState, seeds: &[Target], now: MonotonicTime) -> Self {
         let mut history = Self::from_state_of_other_name(state, seeds, now);
         let Some(mut state) = history.restore.waiting.take() else { return history };
@@ -77,7 +75,6 @@ impl History {
 
     /// Creates a history from a state that was saved under another cluster name. The state is used as soon as nodes reply with its ids.
     /// Until then the history has only the addresses of its members.
-    #[doc(hidden)]
     pub fn from_state_of_other_name(mut state: SavedState, seeds: &[Target], now: MonotonicTime) -> Self {
         let mut history = Self::default();
         let absence = now.duration_since(state.polled_at);
@@ -104,7 +101,6 @@ impl History {
     }
 
     /// A history that has only the addresses and the ids of the members in a state.
-    #[doc(hidden)]
     pub fn from_saved_addresses(state: SavedState, seeds: &[Target], now: MonotonicTime) -> Self {
         let mut history = Self::from_state_of_other_name(state, seeds, now);
         history.restore.waiting = None;
@@ -112,7 +108,6 @@ impl History {
     }
 
     /// The view of the last poll of this process.
-    #[doc(hidden)]
     pub fn last_poll(&self) -> Option<&Arc<ClusterView>> {
         if self.restore.is_view_stored { None } else { self.last_view.as_ref() }
     }

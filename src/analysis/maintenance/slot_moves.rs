@@ -166,7 +166,6 @@ pub struct MovePlan {
     /// The shell commands of each batch.
     pub commands: Vec<Vec<String>>,
     /// The measures that were not measured per slot. Their values in `after` and `batches` assume an even load.
-    #[doc(hidden)]
     pub unmeasured: Vec<Measure>,
 }
 

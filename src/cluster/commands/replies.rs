@@ -73,7 +73,6 @@ impl Replies {
     }
 
     /// Marks the query as failed.
-    #[doc(hidden)]
     pub fn with_error(self, ClassifiedError { error, cause }: ClassifiedError) -> ClassifiedReplies {
         ClassifiedReplies { replies: Self { error: Some(error), ..self }, error_cause: Some(cause) }
     }

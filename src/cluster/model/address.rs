@@ -107,7 +107,6 @@ impl Target {
     }
 
     /// The address, if its host is a name and not an IP address.
-    #[doc(hidden)]
     pub fn named_address(&self) -> Option<&Address> {
         match self {
             Self::Tcp(address) if address.host.parse::<IpAddr>().is_err() => Some(address),

@@ -57,7 +57,6 @@ pub struct Limits {
     #[serde(deserialize_with = "units::bytes")]
     pub replication_lag_bytes: u64,
     /// `replication_lag`: how long a write may be missing on a replica.
-    #[doc(hidden)]
     #[serde(deserialize_with = "units::seconds")]
     pub replication_lag_seconds: f64,
     /// `replication_lag_critical`: bytes that a replica may be behind.
@@ -90,7 +89,6 @@ pub struct Limits {
     #[serde(deserialize_with = "units::number")]
     pub slow_replies_ratio: f64,
     /// `node_slow`: fires when repeated stalls have blocked a node for this share of five minutes. For example, 0.01 means 3 seconds.
-    #[doc(hidden)]
     #[serde(deserialize_with = "units::number")]
     pub stalled_ratio: f64,
     /// `node_saturated`, `shard_overloaded`: a node is saturated when its main thread is busy for this share of the time.
@@ -166,7 +164,6 @@ pub struct Limits {
     #[serde(deserialize_with = "units::error_codes")]
     pub ignored_error_codes: Vec<String>,
     /// `requests_failing`, `client_errors`: commands whose errors applications expect, with their names in INFO commandstats.
-    #[doc(hidden)]
     #[serde(deserialize_with = "units::command_names")]
     pub ignored_error_commands: Vec<String>,
     /// `clients_near_limit`: allowed number of connected clients, as a share of `maxclients`.
@@ -174,7 +171,6 @@ pub struct Limits {
     pub clients_ratio: f64,
     /// `connections_refused`: new connections per second that health probes and other monitoring tools open to one node. Only
     /// connections above this rate count as connections of applications.
-    #[doc(hidden)]
     #[serde(deserialize_with = "units::number")]
     pub monitoring_connections_per_second: f64,
     /// `bus_links_saturated`: a cluster bus link counts as full when its send buffer reaches this share of the buffer limit.
@@ -192,7 +188,6 @@ pub struct Limits {
     #[serde(deserialize_with = "units::number")]
     pub gossip_messages_critical_per_second: f64,
     /// `gossip_rate_high`: bytes per second that one node may send over the cluster bus for `PUBLISH`.
-    #[doc(hidden)]
     #[serde(deserialize_with = "units::bytes")]
     pub publish_bytes_per_second: u64,
     /// `slots_imbalanced`: how far the number of slots of a primary may be above the mean of all primaries; 0.2 means 20 % above.
@@ -205,7 +200,6 @@ pub struct Limits {
     #[serde(deserialize_with = "units::seconds")]
     pub backlog_write_seconds: f64,
     /// `config_risky`: names of server settings that the check does not report.
-    #[doc(hidden)]
     #[serde(deserialize_with = "risky_settings::read_names")]
     pub ignored_risky_settings: Vec<String>,
     /// `too_few_primaries`: minimum number of voting primaries.
@@ -232,7 +226,6 @@ pub struct Limits {
     #[serde(deserialize_with = "units::seconds")]
     pub flush_recent_seconds: f64,
     /// `persistence_failing`: shortest time after which a running save or rewrite is reported.
-    #[doc(hidden)]
     #[serde(deserialize_with = "units::seconds")]
     pub save_duration_seconds: f64,
     /// `clock_skew`: allowed difference between the clocks of two nodes.
@@ -246,7 +239,6 @@ pub struct Limits {
 impl Limits {
     /// Formats the value of each limit, and the whole section `expect`, in the syntax of the configuration file. A value that is not
     /// set is an empty text.
-    #[doc(hidden)]
     pub fn format_values(&self, expect: &Expect) -> BTreeMap<String, String> {
         let mut all = json!(self);
         all["expect"] = json!(expect);

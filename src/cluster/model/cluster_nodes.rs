@@ -181,7 +181,6 @@ pub struct OpenSlot {
 
 /// A bus link whose ping and pong times suggest that it does not work, even if the peer has no flag. The times are by the server's clock.
 #[derive(Clone, Copy, Debug)]
-#[doc(hidden)]
 pub struct DoubtfulLink {
     pub(crate) peer: NodeId,
     /// When a ping was sent whose pong is overdue.

@@ -90,34 +90,24 @@ pub struct ClusterView {
     /// Properties of the provider or server type that runs the cluster, such as whether its nodes gossip.
     pub facts: ServiceFacts,
     /// For each member, by its index, the signs that it does not serve its clients.
-    #[doc(hidden)]
     pub signs: Vec<ServiceSigns>,
     /// The times in which the exporter did not run while it waited for replies.
-    #[doc(hidden)]
     pub own_pauses: Vec<OwnPause>,
     /// The names of the pods or hosts of the members.
-    #[doc(hidden)]
     pub host_names: BTreeMap<NodeId, HostName>,
     /// The errors of the addresses that were not queried because the exporter had reached its limit of open files.
-    #[doc(hidden)]
     pub out_of_files: Vec<QueryError>,
     /// `limits.memory_used_ratio`, so that steps and `repair` judge a full node as the checks do; `None` for the default.
-    #[doc(hidden)]
     pub memory_used_ratio: Option<f64>,
     /// The TLS options for the command lines that the exporter prints.
-    #[doc(hidden)]
     pub tls_options: TlsOptions,
     /// How a person starts the programs in printed command lines, and logs in.
-    #[doc(hidden)]
     pub operator: Arc<Operator>,
     /// The ACL user with which the exporter logs in; `None` for replies from a file.
-    #[doc(hidden)]
     pub exporter_user: Option<Arc<str>>,
     /// Whether the replies are from pasted text. If so, a member without a snapshot is only missing in that text, and need not be down.
-    #[doc(hidden)]
     pub is_pasted: bool,
     /// What this poll has read of the keys under `watched_keys`, in the order of the configuration.
-    #[doc(hidden)]
     pub watched_keys: Vec<WatchedKey>,
     /// The id of each member with its index in `members`, sorted by id.
     by_id: Vec<(NodeId, usize)>,
@@ -135,7 +125,6 @@ pub struct FailedSeed {
     /// Why the query failed.
     pub error: QueryError,
     /// The cause of `error`.
-    #[doc(hidden)]
     pub cause: ErrorCause,
 }
 
@@ -151,19 +140,16 @@ pub struct ReportedTable {
 impl ClusterView {
     /// Returns a reason such as "not all nodes were queried (…)" if the exporter had no file descriptors for some nodes. A result about
     /// the whole cluster is then unknown.
-    #[doc(hidden)]
     pub fn find_lack_of_files(&self) -> Option<String> {
         self.out_of_files.first().map(|error| format!("not all nodes were queried ({error})"))
     }
 
     /// The beginning of a `redis-cli` command line for the nodes, with the options for TLS.
-    #[doc(hidden)]
     pub fn redis_cli(&self) -> String {
         format!("redis-cli{}", self.redis_cli_options())
     }
 
     /// The options of `redis-cli` for TLS, each after a space; empty without TLS.
-    #[doc(hidden)]
     pub fn redis_cli_options(&self) -> String {
         if self.facts.uses_tls { format!(" --tls{}", self.tls_options.redis_cli) } else { String::new() }
     }
@@ -205,7 +191,6 @@ impl ClusterView {
 
     /// Finds the node that has taken over the slots of a failed primary. If no owner is known to be in the same shard, the result is a
     /// guess: the promoted replica with the highest epoch.
-    #[doc(hidden)]
     pub fn find_successor(&self, failed: &Member) -> Option<&Member> {
         if !failed.is_primary() || failed.owns_slots() {
             return None;
@@ -233,7 +218,6 @@ impl ClusterView {
     }
 
     /// The `slaveN` line about a replica in the INFO of its primary, found by the replica's announced address.
-    #[doc(hidden)]
     pub fn connection_at_primary(&self, replica: &Member) -> Option<&ConnectedReplica> {
         let address = replica.announced_address.as_ref()?;
         self.primary_of(replica)?.replication()?.replicas.iter().find(|line| line.has_address(address))
@@ -260,7 +244,6 @@ impl ClusterView {
 
     /// Formats a time of day for the summary of a finding, such as `03:14:58 UTC`. A relative time like "2 min ago" would be wrong in a
     /// notification that arrives late.
-    #[doc(hidden)]
     pub fn format_time(&self, at: MonotonicTime) -> String {
         format!("{} UTC", self.wall_clock.to_wall_time(at).to_date_and_time().1)
     }

@@ -85,16 +85,12 @@ pub enum Event {
         keys: u64,
     },
     /// A primary has evicted a large share of its keys at once.
-    #[doc(hidden)]
     KeysEvicted(MassEviction),
     /// A setting has another value on some nodes.
-    #[doc(hidden)]
     SettingChanged(SettingEvent),
     /// A node was blocked.
-    #[doc(hidden)]
     NodeStalled(Stall),
     /// The server of a node was restarted since its previous reply.
-    #[doc(hidden)]
     NodeRestarted(Restart),
 }
 
@@ -184,7 +180,6 @@ impl EventLog {
     }
 
     /// If `record` is a failover, finds the stall of the former primary that explains it.
-    #[doc(hidden)]
     pub fn find_cause_of_failover(&self, record: &LoggedEvent) -> Option<&Stall> {
         let Event::TopologyChanged(NodeChange { change: TopologyChange::Failover { before_id, .. }, .. }) =
             record.event
@@ -196,7 +191,6 @@ impl EventLog {
 
     /// Whether an event is only a side effect of a failover: a change of role or slots on the old or the new primary, at about the same
     /// time.
-    #[doc(hidden)]
     pub fn is_part_of_failover(&self, record: &LoggedEvent) -> bool {
         let Event::TopologyChanged(event) = &record.event else { return false };
         let is_its_failover = |other: &Arc<LoggedEvent>| match &other.event {
@@ -215,7 +209,6 @@ impl EventLog {
     }
 
     /// Lists the events of the latest poll. `at` must be the time of that poll.
-    #[doc(hidden)]
     pub fn list_seen_at(&self, at: MonotonicTime) -> Vec<&LoggedEvent> {
         let mut all = Vec::new();
         for ring in self.rings.iter().rev() {

@@ -41,7 +41,6 @@ impl Eviction {
 
 impl NodeSnapshot {
     /// Which keys the server may evict; `None` if it does not report its policy.
-    #[doc(hidden)]
     pub fn eviction(&self) -> Option<Eviction> {
         Eviction::from_info(self.info.as_deref().ok()?)
     }

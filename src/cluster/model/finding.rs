@@ -103,11 +103,9 @@ pub struct Finding {
     /// The sentences about the problem, with the values.
     pub summary: String,
     /// One short sentence with the node and the figure. The summary begins with it.
-    #[doc(hidden)]
     pub headline: String,
     /// How bad the finding is, compared with the other findings of its check: more is worse. The value is 0 if the check has no such
     /// measure.
-    #[doc(hidden)]
     pub magnitude: f64,
     /// What the problem costs clients now; only findings about slots have an impact.
     pub impact: Option<Impact>,
@@ -127,39 +125,28 @@ pub struct Finding {
     pub caused_by: Option<&'static str>,
     /// Another finding, in any shard, whose steps also repair this finding. While the other finding is open, this finding counts as
     /// its consequence and shows no competing steps. Unlike `caused_by`, this field holds back no alert.
-    #[doc(hidden)]
     pub repaired_by: Option<OtherFinding>,
     /// How the measured value fluctuates, if a healthy cluster can cross the limit for a moment. Several polls must then confirm the
     /// finding.
-    #[doc(hidden)]
     pub fluctuation: Option<Fluctuation>,
     /// Whether the finding reports nothing but planned work.
-    #[doc(hidden)]
     pub planning: Planning,
     /// If the finding sums up events, when the first of them began. The record of its incident begins there.
-    #[doc(hidden)]
     pub first_event_at: Option<MonotonicTime>,
     /// The time of the last event, if the finding only sums up events that are over. From then on, the finding explains no new
     /// problem, and is no new problem itself.
-    #[doc(hidden)]
     pub over_since: Option<MonotonicTime>,
     /// A specific title for this finding, if the title of its check is too general.
-    #[doc(hidden)]
     pub title: Option<&'static str>,
     /// If the finding only reports a consequence of a node's failure: the label of that node, and the time of the consequence.
-    #[doc(hidden)]
     pub after_failure: Option<(Arc<str>, MonotonicTime)>,
     /// The larger problem that the finding is a part of.
-    #[doc(hidden)]
     pub group: Option<Arc<NodeGroup>>,
     /// Whether this finding represents its `group`, and so shows the summary and the steps of the whole group.
-    #[doc(hidden)]
     pub carries_group: bool,
     /// The statistics of the finding's nodes that rose when the finding opened, the largest rise first.
-    #[doc(hidden)]
     pub changes: Vec<Change>,
     /// Whether the summary states that no cause is known. The first of the `changes` is then added to it.
-    #[doc(hidden)]
     pub lacks_cause: bool,
 }
 
@@ -198,7 +185,6 @@ impl Finding {
 
     /// Sets how bad the finding is. All findings of a check use the same unit.
     #[must_use]
-    #[doc(hidden)]
     pub fn with_magnitude(self, magnitude: f64) -> Self {
         Self { magnitude, ..self }
     }
@@ -244,14 +230,12 @@ impl Finding {
 
     /// Marks the finding as one about a fluctuating value, which several polls must confirm.
     #[must_use]
-    #[doc(hidden)]
     pub fn with_fluctuation(self, fluctuation: impl Into<Option<Fluctuation>>) -> Self {
         Self { fluctuation: fluctuation.into(), ..self }
     }
 
     /// States that the steps of another check repair this finding, too. With a node, only a finding about that node counts.
     #[must_use]
-    #[doc(hidden)]
     pub fn with_repair_by(self, check: &'static str, node: Option<&Member>) -> Self {
         let node = node.map(|node| Arc::clone(&node.label));
         Self { repaired_by: Some(OtherFinding { check, node }), ..self }
@@ -294,7 +278,6 @@ impl Finding {
     }
 
     /// The nodes that this placeholder in the steps stands for; empty if it is not set.
-    #[doc(hidden)]
     pub fn nodes_with_role(&self, role: &str) -> &[NodeId] {
         match self.placeholders.iter().find(|(name, _)| *name == role) {
             Some((_, Placeholder::Nodes(ids))) => ids,
@@ -304,7 +287,6 @@ impl Finding {
 
     /// Joins these findings into one problem. The first finding gets the headline and the details of the whole group, and its former
     /// summary becomes evidence.
-    #[doc(hidden)]
     pub fn join(
         findings: Vec<&mut Self>,
         group: NodeGroup,
@@ -328,7 +310,6 @@ impl Finding {
     }
 
     /// The members in the subject of the finding.
-    #[doc(hidden)]
     pub fn list_members<'a>(&self, view: &'a ClusterView) -> impl Iterator<Item = &'a Member> {
         self.subject.nodes.iter().filter_map(|label| view.member_by_label(label))
     }

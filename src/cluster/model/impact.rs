@@ -60,27 +60,23 @@ pub struct Impact {
 
 impl Impact {
     /// Whether the effect concerns any slots or commands.
-    #[doc(hidden)]
     pub fn is_present(&self) -> bool {
         self.slots_ratio > 0.0 || self.commands.is_some_and(|share| share.ratio > 0.0)
     }
 
     /// The impact on clients that connect or follow a redirect. How many commands they would send is not known.
-    #[doc(hidden)]
     pub fn on_new_clients(slots: &SlotSet) -> Self {
         Self { effect: Effect::NewClientsFail, slots_ratio: slots.share(), commands: None }
     }
 
     /// The affected share of all commands; `None` if it is not known. If all slots fail or have two primaries, it is 1 even without a
     /// measured rate.
-    #[doc(hidden)]
     pub fn commands_ratio(&self) -> Option<f64> {
         let affects_all = self.slots_ratio >= 1.0 && Effect::EXPORTED.contains(&self.effect);
         self.commands.map(|commands| commands.ratio).or(affects_all.then_some(1.0))
     }
 
     /// Whether the impact is unknown: no slot is affected for certain, and the share of commands was not measured.
-    #[doc(hidden)]
     pub fn is_unknown(&self) -> bool {
         self.slots_ratio <= 0.0 && self.commands.is_none()
     }

@@ -77,7 +77,6 @@ impl Info {
     }
 
     /// A copy in which these fields have other values.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_values(&self, changed: &[(&str, String)]) -> Self {
         let changed_lines = Vec::from_iter(changed.iter().map(|(field, _)| self.layout.find_line(field)));
@@ -100,7 +99,6 @@ impl Info {
         &self.layout
     }
 
-    #[doc(hidden)]
     pub fn value_at(&self, line: usize) -> &str {
         let start = line.checked_sub(1).map_or(0, |previous| self.ends[previous]);
         self.values.get(start as usize..self.ends[line] as usize).unwrap_or_default()

@@ -43,14 +43,12 @@ pub struct NodeSnapshot {
     /// `Ok` if every required command succeeded.
     pub query_result: Result<(), QueryError>,
     /// The cause of the error in `query_result`.
-    #[doc(hidden)]
     pub error_cause: Option<ErrorCause>,
     /// `INFO`
     pub info: CommandResult<Arc<Info>>,
     /// The databases that have keys (keyspace section of `INFO`)
     pub databases: Vec<Database>,
     /// Errorstats section of `INFO`
-    #[doc(hidden)]
     pub error_counts: ErrorCounts,
     /// Replication section of `INFO`
     pub replication: CommandResult<Replication>,
@@ -59,13 +57,10 @@ pub struct NodeSnapshot {
     /// `CLUSTER NODES`
     pub cluster_nodes: CommandResult<ClusterNodes>,
     /// Whether the node table in `cluster_nodes` has probably changed, and the poll had no time to read it again.
-    #[doc(hidden)]
     pub is_table_outdated: bool,
     /// The `last_pongs` of `cluster_nodes`, after `share_pongs` has moved them here so that several polls can share one copy.
-    #[doc(hidden)]
     pub shared_pongs: Option<Arc<[(NodeId, WallTime)]>>,
     /// The bus links whose ping and pong times suggest that they do not work, ascending by peer id; `None` if there are none.
-    #[doc(hidden)]
     pub doubtful_links: Option<Arc<[DoubtfulLink]>>,
     /// `CLUSTER MYSHARDID` (Redis 7.2, Valkey 7.2 and later)
     pub shard_id: CommandResult<Arc<str>>,
@@ -74,7 +69,6 @@ pub struct NodeSnapshot {
     /// `CONFIG GET` of selected settings
     pub settings: CommandResult<Arc<Settings>>,
     /// An index that lets [`Self::setting`] find the settings faster. It is ignored if `settings` was replaced.
-    #[doc(hidden)]
     pub setting_index: Option<Arc<SettingIndex>>,
     /// `CLUSTER GETSLOTMIGRATIONS` (Valkey 9) or `CLUSTER MIGRATION STATUS ALL` (Redis 8.4 and later)
     pub migration_log: CommandResult<Vec<MigrationLogEntry>>,
@@ -89,10 +83,8 @@ pub struct NodeSnapshot {
     /// `INFO commandstats`; not queried with every poll
     pub command_stats: CommandResult<Arc<Info>>,
     /// The parsed counters of `command_stats`; `None` without that reply.
-    #[doc(hidden)]
     pub command_counts: Option<Arc<CommandCounts>>,
     /// `queried_at` of the poll that read `command_stats`; `None` without that reply.
-    #[doc(hidden)]
     pub command_stats_at: Option<MonotonicTime>,
     /// `INFO latencystats` (opt-in; 7.0 and later)
     pub latency_stats: CommandResult<Arc<Info>>,
@@ -105,7 +97,6 @@ pub struct NodeSnapshot {
     /// `HOTKEYS GET` (opt-in; Redis 8.6, Valkey 9.2 and later)
     pub hot_keys: CommandResult<Vec<HotKey>>,
     /// `ACL USERS`. A missing permission is reported as `Unsupported`, too.
-    #[doc(hidden)]
     pub user_names: CommandResult<Arc<BTreeSet<String>>>,
     /// When the certificates of the newest TLS handshake with the node expire.
     pub certificate_expiry: CertificateExpiry,
@@ -113,30 +104,22 @@ pub struct NodeSnapshot {
     /// included. They are part of the commands that the node has processed.
     pub exporter_commands: u64,
     /// Number of connections that this exporter has opened to the node, those that it rejected included.
-    #[doc(hidden)]
     pub exporter_connections: u64,
     /// Number of connections of this exporter whose login the node has refused, or from which it demanded one.
-    #[doc(hidden)]
     pub exporter_failed_logins: u64,
     /// Number of commands of this exporter to which the node has replied with `NOPERM`.
-    #[doc(hidden)]
     pub exporter_denials: u64,
     /// The reads of watched keys that this exporter has sent before this reply; `None` if it watches no keys. The hits, misses and errors
     /// in `info` and `error_counts` are without these reads.
-    #[doc(hidden)]
     pub own_reads: Option<OwnReads>,
     /// The errors that the node had counted before the exporter first saw it, which the metrics subtract; `None` if the exporter
     /// watches no keys.
-    #[doc(hidden)]
     pub earlier_errors: Option<EarlierErrors>,
     /// The result of the newest probe with a new connection.
-    #[doc(hidden)]
     pub connection_probe: ConnectionProbe,
     /// The results of the PINGs that the exporter sends between polls to detect stalls.
-    #[doc(hidden)]
     pub pings: Pings,
     /// Whether the replies were pasted, so that sections of INFO may be missing.
-    #[doc(hidden)]
     pub is_excerpt: bool,
     /// Success and duration of each command that was sent.
     pub executed_commands: Vec<CommandExecution>,
@@ -255,13 +238,11 @@ impl ClusterInfo {
     }
 
     /// Number of manual failovers that the node has requested from its primary. `FORCE` and `TAKEOVER` send no request.
-    #[doc(hidden)]
     pub fn count_handover_requests(&self) -> u64 {
         self.sum_lines(&["cluster_stats_messages_mfstart_sent"])
     }
 
     /// Number of manual failovers that the node's replicas have requested from it.
-    #[doc(hidden)]
     pub fn count_received_handover_requests(&self) -> u64 {
         self.sum_lines(&["cluster_stats_messages_mfstart_received"])
     }

@@ -61,7 +61,6 @@ impl std::fmt::Display for Node<'_> {
 
 impl ClusterView {
     /// The node with this id, if it replied to INFO.
-    #[doc(hidden)]
     pub fn replying_node(&self, id: NodeId) -> Option<Node<'_>> {
         let index = self.index_of(id)?;
         let member = &self.members[index];
@@ -69,7 +68,6 @@ impl ClusterView {
     }
 
     /// The nodes that replied to INFO.
-    #[doc(hidden)]
     pub fn replying_nodes(&self) -> impl Iterator<Item = Node<'_>> {
         let members = self.members.iter().enumerate();
         members.filter_map(|(index, member)| {

@@ -4,11 +4,9 @@
 //! row of its service has the rest, and the configuration can set each fact.
 
 mod refused_commands;
-mod released;
 pub(crate) mod replacements;
 mod table;
 
-pub use released::{Action, find_action};
 pub use replacements::Replacement;
 pub use table::{SELF_HOSTED, SERVICES};
 
@@ -98,25 +96,18 @@ pub struct ServiceSettings {
     /// Whether connections to the nodes use TLS.
     pub uses_tls: bool,
     /// Key `connection_probes` is `false`: some services limit new connections, or charge for them.
-    #[doc(hidden)]
     pub skips_probes: bool,
     /// Key `stall_pings` is `false`.
-    #[doc(hidden)]
     pub skips_pings: bool,
     /// Key `name_lookups` is `false`.
-    #[doc(hidden)]
     pub skips_name_lookups: bool,
     /// Keys `owner` and `environment`: who runs the cluster, and for what.
-    #[doc(hidden)]
     pub labels: ClusterLabels,
     /// Key `operator`: how people run printed commands.
-    #[doc(hidden)]
     pub operator: Arc<Operator>,
     /// Key `watched_keys`: the names of the keys whose lengths are read. It also has those of `watched_schedules`.
-    #[doc(hidden)]
     pub watched_keys: Vec<Arc<str>>,
     /// Key `watched_schedules`: the names of the sorted sets whose scores are the times of jobs.
-    #[doc(hidden)]
     pub watched_schedules: Vec<Arc<str>>,
 }
 
@@ -189,19 +180,16 @@ impl ServiceFacts {
     }
 
     /// Whether a provider runs the servers, so that their users have no access to hosts and files.
-    #[doc(hidden)]
     pub fn is_managed(&self) -> bool {
         self.refuses("SHUTDOWN")
     }
 
     /// Whether each thread of a server numbers its own entries of the slow log.
-    #[doc(hidden)]
     pub fn has_slow_log_per_thread(&self) -> bool {
         self.service.name == table::DRAGONFLY.name
     }
 
     /// Whether each request costs money.
-    #[doc(hidden)]
     pub fn charges_for_requests(&self) -> bool {
         self.service.name == table::ELASTICACHE_SERVERLESS.name
     }

@@ -10,7 +10,6 @@ use itertools::Itertools;
 pub const SLOT_COUNT: u16 = 16384;
 
 /// The slot of a key: CRC16 (XMODEM) of its hash tag, or of the whole key if it has none.
-#[doc(hidden)]
 pub fn compute_slot(key: &[u8]) -> u16 {
     let after_brace = memchr::memchr(b'{', key).map(|start| &key[start + 1..]);
     let tag = after_brace.and_then(|rest| Some(&rest[..memchr::memchr(b'}', rest)?]));
@@ -148,7 +147,6 @@ impl SlotSet {
     }
 
     /// The share of all slots that are in the set.
-    #[doc(hidden)]
     pub fn share(&self) -> f64 {
         f64::from(self.len()) / f64::from(SLOT_COUNT)
     }
@@ -163,7 +161,6 @@ impl SlotSet {
         self.list_common_words(other).all(|index| self.0.words[index] & other.0.words[index] == 0)
     }
 
-    #[doc(hidden)]
     pub fn is_subset(&self, other: &Self) -> bool {
         self.len() <= other.len()
             && list_bits(self.0.used).all(|index| self.0.words[index] & !other.0.words[index] == 0)
@@ -180,7 +177,6 @@ impl SlotSet {
         list_bits(self.0.used).map(|index| (self.0.words[index], index as u16 * 64))
     }
 
-    #[doc(hidden)]
     pub fn insert_all(&mut self, other: &Self) {
         if self.is_empty() {
             self.clone_from(other);
@@ -238,7 +234,6 @@ impl SlotSet {
     }
 
     /// The slots as one argument of `repair`: `0-5460,7000`.
-    #[doc(hidden)]
     pub fn to_argument(&self) -> String {
         self.to_string().replace(' ', ",")
     }

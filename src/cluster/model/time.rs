@@ -93,7 +93,6 @@ impl WallTime {
     }
 
     /// Formats the date and the time of day in UTC: `2026-11-22` and `17:51:29`.
-    #[doc(hidden)]
     pub fn to_date_and_time(self) -> (String, String) {
         let text = self.to_rfc3339();
         let mut parts = text.split(['T', '.']).map(str::to_owned);

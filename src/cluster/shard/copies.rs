@@ -12,7 +12,6 @@ pub const FLUSHES: [&str; 2] = ["flushall", "flushdb"];
 impl Member {
     /// Whether this node is known to have all keys of a `replica` that replies. Equal numbers of keys do not show that. A replica
     /// whose link is broken may have keys that were deleted since, perhaps by mistake.
-    #[doc(hidden)]
     pub fn has_keys_of(&self, replica: &Self) -> bool {
         let is_in_sync = replica.is_link_up() && replica.flagged_by == 0;
         self.is_up()
@@ -22,19 +21,16 @@ impl Member {
 
     /// Whether a `replica` receives the writes of this node. Its link alone does not show that: a replica that was cut off still
     /// reports its link to a process that has ended since.
-    #[doc(hidden)]
     pub fn is_replicated_by(&self, replica: &Self) -> bool {
         replica.is_link_up() && self.has_history_of(replica)
     }
 
     /// Whether a `replica` receives the writes of this node, and no peer flags that replica.
-    #[doc(hidden)]
     pub fn is_followed_by(&self, replica: &Self) -> bool {
         self.is_replicated_by(replica) && replica.flagged_by == 0
     }
 
     /// Whether all writes that a `replica` has applied are a part of this node's replication history.
-    #[doc(hidden)]
     pub fn has_history_of(&self, replica: &Self) -> bool {
         let (Some(own), Some(replica)) = (self.replication(), replica.replication()) else { return false };
         let offset = replica.offset.unwrap_or(0);
@@ -46,7 +42,6 @@ impl Member {
     }
 
     /// Whether the node has run a flush since it was started.
-    #[doc(hidden)]
     pub fn has_run_flush(&self) -> bool {
         self.count_calls(&FLUSHES) > 0
     }

@@ -43,7 +43,6 @@ impl<'a> Histories<'a> {
 
 impl Member {
     /// [`Histories::measure_missing`] for a node; `None` also if it does not reply.
-    #[doc(hidden)]
     pub fn measure_missing(&self, id: &str, offset: u64) -> Option<u64> {
         Histories::from_replication(self.replication()?).measure_missing(id, offset)
     }

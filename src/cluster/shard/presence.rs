@@ -19,7 +19,6 @@ pub enum Presence {
 }
 
 impl ClusterView {
-    #[doc(hidden)]
     pub fn find_presence(&self, member: &Member) -> Presence {
         if self.is_running(member) {
             let cut_off = self
@@ -49,7 +48,6 @@ impl ClusterView {
 
     /// The indices of the members on the main side of a network partition; `None` without a partition. The main side has the most
     /// voting primaries, and in a tie the most nodes.
-    #[doc(hidden)]
     pub fn find_main_group(&self) -> Option<&[usize]> {
         let index = self.cache.main_group.get_or_init(|| {
             if self.partitions.len() < 2 {

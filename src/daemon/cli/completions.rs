@@ -8,7 +8,6 @@ use super::{Cli, PROGRAM};
 /// A shell for which there is a script.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 #[allow(missing_docs, reason = "clap would print them as help")]
-#[doc(hidden)]
 pub enum CompletedShell {
     Bash,
     Zsh,
@@ -16,7 +15,6 @@ pub enum CompletedShell {
 }
 
 /// Returns the script for a shell.
-#[doc(hidden)]
 pub fn write_completions(shell: CompletedShell) -> String {
     let generator = match shell {
         CompletedShell::Bash => Shell::Bash,

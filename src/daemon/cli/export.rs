@@ -29,21 +29,17 @@ pub struct Export {
     pub node_label: Vec<String>,
     /// Which series Prometheus scrapes, and how often. The default is all, or the choice of the last export
     #[arg(long, value_name = "CHOICE")]
-    #[doc(hidden)]
     pub scrape: Option<Scrape>,
     /// Address of the status page as browsers reach it, for the links in alerts and dashboards, such as http://monitor1:19121
     #[arg(long, value_name = "URL", value_parser = parse_exporter_url)]
-    #[doc(hidden)]
     #[allow(rustdoc::bare_urls, reason = "the text of the help")]
     pub exporter_url: Option<String>,
     /// Address of Grafana as browsers reach it, such as http://monitor1:3000. Each message then links to the dashboard of its cluster
     #[arg(long, value_name = "URL", value_parser = parse_grafana_url)]
-    #[doc(hidden)]
     #[allow(rustdoc::bare_urls, reason = "the text of the help")]
     pub grafana_url: Option<String>,
     /// Where notifications go.
     #[command(flatten)]
-    #[doc(hidden)]
     pub receivers: ReceiverArguments,
 }
 
@@ -55,7 +51,6 @@ impl Export {
 /// The scrape jobs in the configuration of Prometheus.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-#[doc(hidden)]
 pub enum Scrape {
     /// All series every 5 s
     #[default]
@@ -68,7 +63,6 @@ pub enum Scrape {
 
 /// Arguments for the receivers of Alertmanager.
 #[derive(Args, Clone)]
-#[doc(hidden)]
 pub struct ReceiverArguments {
     /// Where alerts go: slack, pagerduty, opsgenie, teams or email; for one priority as in P1=pagerduty. Can be repeated
     #[arg(long, value_name = "[PRIORITY=]NAME", value_delimiter = ',')]

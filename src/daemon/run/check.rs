@@ -247,7 +247,6 @@ pub fn choose_text_options(web: &Web, is_live: bool) -> TextOptions {
 }
 
 /// Chooses the format of the report. `is_given`: whether the command line has `--format`. Without it, a terminal gets the brief form.
-#[doc(hidden)]
 pub fn choose_format(check: &CheckArguments, is_given: bool) -> ReportFormat {
     match check.format {
         ReportFormat::Json => ReportFormat::Json,
@@ -258,7 +257,6 @@ pub fn choose_format(check: &CheckArguments, is_given: bool) -> ReportFormat {
 }
 
 /// Chooses the width of the brief report: that of the terminal, else that in `COLUMNS`.
-#[doc(hidden)]
 pub fn choose_brief_options(text: TextOptions) -> BriefOptions {
     let of_terminal = rustix::termios::tcgetwinsize(std::io::stdout()).ok().map(|size| size.ws_col);
     let of_variable = std::env::var("COLUMNS").ok().and_then(|columns| columns.parse::<u16>().ok());

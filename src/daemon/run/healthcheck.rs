@@ -23,7 +23,6 @@ const TIMEOUT: Duration = Duration::from_secs(3);
 const MAX_BODY_BYTES: usize = 64 << 10;
 
 /// What to do if nothing listens at the address.
-#[doc(hidden)]
 pub const OTHER_ADDRESS: &str = "If the exporter listens elsewhere, set REDIS_CLUSTER_EXPORTER_WEB__LISTEN_ADDRESS, or give healthcheck its --config.file.";
 
 /// Why the health check failed.
@@ -67,7 +66,6 @@ pub async fn check_health(web: &Web) -> Result<(), Unhealthy> {
 /// Finds the configuration sources of the exporter in this container, from the command line of process 1. The health check of an image has
 /// no arguments, so it does not know the configuration file. Returns `None` if `own` has a file or flags, or if process 1 does not run the
 /// exporter.
-#[doc(hidden)]
 pub fn find_sources_of_container(own: &Sources) -> Option<Sources> {
     if own.file.is_some() || !own.flags.is_empty() {
         return None;

@@ -15,7 +15,6 @@ pub fn print(text: &str, done: u8, failed: u8) -> u8 {
 
 /// Like [`print()`], for a text with sequences for colours. The code that has added them must have replaced all other control
 /// characters.
-#[doc(hidden)]
 pub fn print_with_colours(text: &str, done: u8, failed: u8) -> u8 {
     let mut out = io::stdout().lock();
     exit_code_after_writing(out.write_all(text.as_bytes()).and_then(|()| out.flush()), done, failed)
@@ -39,7 +38,6 @@ pub fn print_error(text: &str) {
 }
 
 /// Returns JSON as commands print it.
-#[doc(hidden)]
 pub fn format_json(json: &serde_json::Value) -> String {
     escape_in_json(&format!("{json:#}\n"))
 }

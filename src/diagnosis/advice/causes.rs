@@ -121,7 +121,6 @@ impl<'a> Causes<'a> {
 
     /// Returns the check whose steps are shown in place of those of a finding. That is the check that explains the finding, or
     /// else a check that guards a copy, if all steps of the finding are withheld.
-    #[doc(hidden)]
     pub fn find_replacement(&self, check_result: &CheckResult, finding: &Finding) -> Option<&'a CheckResult> {
         self.find_explanation(check_result, finding).or_else(|| {
             let guard = self.find_withholding(check_result, finding)?;
@@ -132,7 +131,6 @@ impl<'a> Causes<'a> {
     }
 
     /// Returns a check that guards a copy which a step of the finding can delete. Such steps are withheld.
-    #[doc(hidden)]
     pub fn find_withholding(&self, check_result: &CheckResult, finding: &Finding) -> Option<&'a CheckResult> {
         if is_never_withheld(check_result, finding)
             || self.firing.iter().all(|check| check.guarded_nodes.is_empty())
@@ -144,13 +142,11 @@ impl<'a> Causes<'a> {
     }
 
     /// Returns the steps for a finding with commands for a person. A warning replaces the steps that can delete a guarded copy.
-    #[doc(hidden)]
     pub fn find_safe_steps(&self, check_result: &CheckResult, finding: &Finding) -> Vec<MarkedStep> {
         self.find_steps_for(Reader::Person, check_result, finding)
     }
 
     /// Returns the steps for a finding. A warning stands in place of those that can delete a copy which another check guards.
-    #[doc(hidden)]
     pub fn find_steps_for(
         &self,
         reader: Reader,
@@ -195,13 +191,11 @@ impl<'a> Causes<'a> {
     }
 
     /// Returns the last resort of a finding, which applies if its steps cannot be followed. The commands are written for a person.
-    #[doc(hidden)]
     pub fn find_last_resort(&self, check_result: &CheckResult, finding: &Finding) -> Option<LastResort> {
         self.find_last_resort_for(Reader::Person, check_result, finding)
     }
 
     /// Returns the last resort of a finding, which applies if its steps cannot be followed. The commands are written for `reader`.
-    #[doc(hidden)]
     pub fn find_last_resort_for(
         &self,
         reader: Reader,
@@ -221,7 +215,6 @@ impl<'a> Causes<'a> {
     }
 
     /// Returns the finding whose steps repair a finding: itself, or its root cause.
-    #[doc(hidden)]
     pub fn find_root(
         &self,
         check_result: &'a CheckResult,
@@ -248,7 +241,6 @@ impl<'a> Causes<'a> {
     }
 
     /// The findings that no other one explains, worst first.
-    #[doc(hidden)]
     pub fn list_problems(&self) -> Vec<(&'a CheckResult, &'a Finding)> {
         let results = self.firing.iter().map(|check| check.check_result);
         let all =
@@ -257,7 +249,6 @@ impl<'a> Causes<'a> {
     }
 
     /// Splits the findings of a check into those that no other finding explains, and the consequences. Returns the indices of both.
-    #[doc(hidden)]
     pub fn separate_consequences(&self, check_result: &CheckResult) -> (Vec<usize>, Vec<usize>) {
         let findings = check_result.state.findings();
         (0..findings.len())
@@ -265,7 +256,6 @@ impl<'a> Causes<'a> {
     }
 
     /// Returns the worst finding of a check that no other finding explains, and the number of further such findings.
-    #[doc(hidden)]
     pub fn find_worst<'r>(&self, check_result: &'r CheckResult) -> Option<(&'r Finding, usize)> {
         let (unexplained, _) = self.separate_consequences(check_result);
         let (worst, others) = unexplained.split_first()?;
@@ -273,7 +263,6 @@ impl<'a> Causes<'a> {
     }
 
     /// Returns the check that explains a finding.
-    #[doc(hidden)]
     pub fn find_explanation(&self, check_result: &CheckResult, finding: &Finding) -> Option<&'a CheckResult> {
         if let Some((carrier, _)) = self.find_carrier(finding) {
             return (!finding.carries_group).then_some(carrier);

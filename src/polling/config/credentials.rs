@@ -53,7 +53,6 @@ pub fn decode_secret(bytes: Vec<u8>) -> Option<SecretString> {
 }
 
 /// Removes one line end from the end of a secret.
-#[doc(hidden)]
 pub fn strip_newline(text: &SecretString) -> SecretString {
     let line = text.expose_secret();
     let line = line.strip_suffix('\n').unwrap_or(line);
@@ -157,7 +156,6 @@ pub struct Credentials {
 impl Credentials {
     /// Reads the name of the ACL user, to show it in printed commands. Returns `None` if the name is in a pipe or an unreadable file, or if
     /// it equals a password that is given directly, which must not be printed.
-    #[doc(hidden)]
     pub fn read_user_name(&self) -> Option<String> {
         let Some(name) = &self.username else { return Some(DEFAULT_USER.to_owned()) };
         // A pipe can be read only once, and the login needs it.

@@ -10,7 +10,6 @@ use rce_cluster::model::units::quote_value;
 ///
 /// # Errors
 /// Those of [`load`], or the file has no such cluster.
-#[doc(hidden)]
 pub fn load_selected(sources: &Sources) -> Result<Config, ConfigErrors> {
     let mut whole_file = sources.clone().without_sharding();
     let Some(name) = whole_file.flags.remove("--cluster.name") else {
@@ -36,7 +35,6 @@ pub fn load_selected(sources: &Sources) -> Result<Config, ConfigErrors> {
 
 impl Sources {
     /// Whether the merged sources have the key `clusters`. A file may have only `defaults`.
-    #[doc(hidden)]
     pub fn has_clusters(&self) -> bool {
         let mut sources = self.clone();
         sources.flags.remove("--cluster.name");
@@ -61,7 +59,6 @@ impl Sources {
     }
 
     /// The same sources for an exporter that watches all configured clusters.
-    #[doc(hidden)]
     pub fn without_sharding(mut self) -> Self {
         self.flags.extend(
             [("--shard.index", "0"), ("--shard.count", "1")].map(|(flag, value)| (flag.into(), value.into())),

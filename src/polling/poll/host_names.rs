@@ -52,7 +52,6 @@ pub(super) struct HostNameReader {
 
 impl Poller {
     /// Makes polls wait for the names of the nodes, for callers that need the names in the first poll.
-    #[doc(hidden)]
     pub fn with_host_names(mut self) -> Self {
         self.host_name_reader.wait_limit = Some(self.poll_settings.timeout);
         self

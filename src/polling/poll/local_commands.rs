@@ -7,7 +7,6 @@ use rce_cluster::model::cluster_view::tls_options::TlsOptions;
 
 impl Poller {
     /// Makes the commands in the results connect with the TLS settings of `cluster`.
-    #[doc(hidden)]
     pub fn with_local_commands(mut self, cluster: &Cluster) -> Self {
         self.tls_options = cluster.tls.as_ref().map(list_tls_options).unwrap_or_default();
         self

@@ -11,7 +11,6 @@ use rce_cluster::model::time::MonotonicTime;
 
 impl Poller {
     /// Makes the next key count of a node due now.
-    #[doc(hidden)]
     pub fn request_key_count(&mut self, node: &Target) {
         self.schedule.node(node).next_key_count = MonotonicTime::default();
     }

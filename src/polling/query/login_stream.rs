@@ -12,7 +12,6 @@ use rce_cluster::model::reply::Reply;
 
 impl Connector {
     /// Opens a stream, and sends nothing. The kernel closes it if sent bytes are not acknowledged within `write_timeout`.
-    #[doc(hidden)]
     pub async fn open_bare_stream(
         &self,
         target: &Target,
@@ -30,7 +29,6 @@ impl Connector {
     }
 
     /// Lists the AUTH commands to try, one after the other. The list is empty without a password.
-    #[doc(hidden)]
     pub async fn list_login_commands(&self) -> Result<Vec<redis::Cmd>, QueryError> {
         let printed = match &self.password_command {
             Some(command) => Some(command.await_password().await.map_err(|reason| reason.error)?.0),
@@ -40,7 +38,6 @@ impl Connector {
     }
 
     /// Checks the reply to AUTH. The error never repeats the password.
-    #[doc(hidden)]
     pub fn check_login(reply: &Reply) -> Result<(), QueryError> {
         check_auth(reply).map_err(|reason| reason.error)
     }

@@ -101,7 +101,6 @@ impl NodeClient {
     }
 
     /// Like [`Self::query`], and also returns the cause of an error.
-    #[doc(hidden)]
     pub async fn query_with_cause(&mut self, options: QueryOptions<'_>) -> ClassifiedReplies {
         let mut replies = Replies::new(self.target.clone(), system_clock::now());
         let started = Instant::now();

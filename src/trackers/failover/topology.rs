@@ -338,15 +338,12 @@ pub struct Failover {
     /// served clients in every poll, or has handed its slots over.
     pub uncovered_seconds: f64,
     /// Whether the previous primary replied in every poll up to this failover, even if it served no clients.
-    #[doc(hidden)]
     #[serde(default)]
     pub has_old_primary_replied: bool,
     /// Whether the failover is a confirmed handover.
-    #[doc(hidden)]
     #[serde(default)]
     pub is_handover: bool,
     /// The new primary, while its counters must still show whether this is a handover.
-    #[doc(hidden)]
     #[serde(skip)]
     pub awaited_node: Option<NodeId>,
 }

@@ -217,7 +217,6 @@ pub struct ReplicationLag {
 
 impl ReplicationLag {
     /// The age of the replica's data in seconds; `None` if the polls show only a lower limit.
-    #[doc(hidden)]
     pub fn known_seconds(&self) -> Option<f64> {
         (!self.is_older).then_some(self.seconds)
     }

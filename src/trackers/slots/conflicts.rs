@@ -54,7 +54,6 @@ pub struct SlotConflicts {
 
 impl SlotConflicts {
     /// Finds the slots that two primaries have claimed in each of the last `polls` polls.
-    #[doc(hidden)]
     pub fn find_confirmed(&self, polls: usize) -> SlotSet {
         let confirmed = self.lasting_for(polls).filter(|(.., seen)| *seen >= polls.min(MAX_POLLS));
         SlotSet::union_of(confirmed.map(|(_, slots, _)| slots))

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use redis_cluster_exporter::model::reply::Reply;
+use rce_cluster::model::reply::Reply;
 
 /// Replies by command in capitals.
 pub type CannedReplies = BTreeMap<String, Reply>;

@@ -1,18 +1,18 @@
 //! Checks that `repair` would accept the first operation of a list of steps. A step must never print a call that `repair` refuses.
 
+use rce_cluster::model::address::Target;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::errors::QueryError;
 use rce_cluster::shard::is_absent;
-use redis_cluster_exporter::advice::MarkedStep;
-use redis_cluster_exporter::model::address::Target;
-use redis_cluster_exporter::model::cluster_nodes::NodeId;
-use redis_cluster_exporter::model::cluster_view::{ClusterView, Member};
-use redis_cluster_exporter::model::errors::QueryError;
-use redis_cluster_exporter::operations::arguments::{Operation, Promote};
-use redis_cluster_exporter::operations::holds::{check_release, find_useless_hold};
-use redis_cluster_exporter::operations::nodes::{find_node, find_target};
-use redis_cluster_exporter::operations::topology::addresses::find_former_holder;
-use redis_cluster_exporter::operations::topology::assign::{self, Census};
-use redis_cluster_exporter::operations::topology::plan::{Decision, Stop};
-use redis_cluster_exporter::operations::topology::{close_slots, forget, meet, promote, resync, set};
+use rce_diagnosis::advice::MarkedStep;
+use rce_diagnosis::operations::arguments::{Operation, Promote};
+use rce_diagnosis::operations::holds::{check_release, find_useless_hold};
+use rce_diagnosis::operations::nodes::{find_node, find_target};
+use rce_diagnosis::operations::topology::addresses::find_former_holder;
+use rce_diagnosis::operations::topology::assign::{self, Census};
+use rce_diagnosis::operations::topology::plan::{Decision, Stop};
+use rce_diagnosis::operations::topology::{close_slots, forget, meet, promote, resync, set};
 
 /// The actions after which the cluster is as before.
 const LOOKS: [&str; 5] = ["inspect", "find_volume", "copy_data_directory", "copy_rdb_file", "save_on_host"];

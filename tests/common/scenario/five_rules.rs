@@ -1,10 +1,10 @@
 //! Checks a list of steps, as JSON has it, against the five rules, as far as the list itself shows whether they hold.
 
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::finding::Finding;
 use rce_cluster::shard::{find_harm, would_take_unassigned_slots};
-use redis_cluster_exporter::advice::{MarkedStep, ShellCommand};
-use redis_cluster_exporter::model::cluster_view::ClusterView;
-use redis_cluster_exporter::model::finding::Finding;
-use redis_cluster_exporter::operations::arguments::Operation;
+use rce_diagnosis::advice::{MarkedStep, ShellCommand};
+use rce_diagnosis::operations::arguments::Operation;
 
 /// The commands of `redis-cli` that can lose keys.
 const LOSING_COMMANDS: [&str; 6] =

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use redis_cluster_exporter::model::cluster_view::ClusterView;
-use redis_cluster_exporter::poll_result::PollResult;
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::cluster_view::ClusterView;
 
 /// The most characters of a headline, if its nodes have ordinary addresses and no names.
 const MAX_LENGTH: usize = 100;

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::process::{Command, Stdio};
 use std::sync::Mutex;
 
-use redis_cluster_exporter::advice;
-use redis_cluster_exporter::poll_result::PollResult;
+use rce_analysis::poll_result::PollResult;
+use rce_diagnosis::advice;
 
 /// Creates the file `MARK` in whichever way it is left unquoted: bare, in double quotes, in single quotes that its own quotes
 /// cancel, or in a program of `sed`. Node tables allow no spaces or commas in a name.

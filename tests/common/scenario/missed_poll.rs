@@ -3,13 +3,13 @@
 
 use std::collections::BTreeSet;
 
-use redis_cluster_exporter::commands::Replies;
-use redis_cluster_exporter::history::History;
-use redis_cluster_exporter::model::address::Target;
-use redis_cluster_exporter::model::cluster_view::Member;
-use redis_cluster_exporter::model::errors::QueryError;
-use redis_cluster_exporter::model::finding::CheckState;
-use redis_cluster_exporter::poll_result::PollResult;
+use rce_analysis::history::History;
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::commands::Replies;
+use rce_cluster::model::address::Target;
+use rce_cluster::model::cluster_view::Member;
+use rce_cluster::model::errors::QueryError;
+use rce_cluster::model::finding::CheckState;
 
 use super::replay::is_repeated;
 

@@ -1,7 +1,7 @@
 //! Every scenario tests that an impact which lasts for 30 seconds is named by a finding.
 
-use redis_cluster_exporter::model::time::MonotonicTime;
-use redis_cluster_exporter::poll_result::PollResult;
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::time::MonotonicTime;
 
 const MAX_SECONDS: f64 = 30.0;
 

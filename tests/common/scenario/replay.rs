@@ -3,17 +3,17 @@
 
 use std::collections::BTreeSet;
 
-use redis_cluster_exporter::advice::{Causes, MarkedStep};
-use redis_cluster_exporter::history::{History, SavedState};
-use redis_cluster_exporter::model::address::Target;
-use redis_cluster_exporter::model::cluster_nodes::NodeId;
-use redis_cluster_exporter::model::cluster_view::{ClusterView, Member};
-use redis_cluster_exporter::model::finding::{CheckState, Finding, Placeholder};
-use redis_cluster_exporter::model::time::MonotonicTime;
-use redis_cluster_exporter::operations::arguments::Operation;
-use redis_cluster_exporter::operations::nodes::find_node;
-use redis_cluster_exporter::operations::rejoin::list_possible_holders;
-use redis_cluster_exporter::poll_result::PollResult;
+use rce_analysis::history::{History, SavedState};
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::address::Target;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::finding::{CheckState, Finding, Placeholder};
+use rce_cluster::model::time::MonotonicTime;
+use rce_diagnosis::advice::{Causes, MarkedStep};
+use rce_diagnosis::operations::arguments::Operation;
+use rce_diagnosis::operations::nodes::find_node;
+use rce_diagnosis::operations::rejoin::list_possible_holders;
 
 use super::evidence;
 

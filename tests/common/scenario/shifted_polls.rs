@@ -5,13 +5,13 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use redis_cluster_exporter::commands::Replies;
-use redis_cluster_exporter::history::History;
-use redis_cluster_exporter::model::address::Target;
-use redis_cluster_exporter::model::cluster_view::ClusterView;
-use redis_cluster_exporter::model::errors::QueryError;
-use redis_cluster_exporter::model::finding::Placeholder;
-use redis_cluster_exporter::poll_result::PollResult;
+use rce_analysis::history::History;
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::commands::Replies;
+use rce_cluster::model::address::Target;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::errors::QueryError;
+use rce_cluster::model::finding::Placeholder;
 
 use super::{Analyzer, CheckedPoll};
 use crate::common::simulated_cluster::Cluster;

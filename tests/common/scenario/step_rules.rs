@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::sync::LazyLock;
 
-use redis_cluster_exporter::model::finding::{Finding, Placeholder};
+use rce_cluster::model::finding::{Finding, Placeholder};
 
 use crate::common::recommended_commands::{CHANGING, HARMLESS};
 

@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Mutex;
 
-use redis_cluster_exporter::advice::{self, Causes, Step};
-use redis_cluster_exporter::checks::CheckResult;
-use redis_cluster_exporter::model::cluster_view::{ClusterView, Member};
-use redis_cluster_exporter::model::errors::QueryError;
-use redis_cluster_exporter::model::finding::{Finding, Placeholder};
-use redis_cluster_exporter::poll_result::PollResult;
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::errors::QueryError;
+use rce_cluster::model::finding::{Finding, Placeholder};
+use rce_diagnosis::advice::{self, Causes, Step};
+use rce_diagnosis::checks::CheckResult;
 
 use super::first_operation::find_refusal;
 use super::five_rules::{find_early_change_of_slots, list_broken_rules};

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use redis_cluster_exporter::metrics::{MetricKind, SampleSource, SampleValue, all_metrics};
-use redis_cluster_exporter::model::cluster_view::Member;
-use redis_cluster_exporter::model::finding::{CheckState, EvidenceValue, Finding, Severity};
-use redis_cluster_exporter::model::time::Now;
-use redis_cluster_exporter::poll_result::PollResult;
-use redis_cluster_exporter::status::{ClusterStatus, api};
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::cluster_view::Member;
+use rce_cluster::model::finding::{CheckState, EvidenceValue, Finding, Severity};
+use rce_cluster::model::time::Now;
+use rce_output::metrics::{MetricKind, SampleSource, SampleValue, all_metrics};
+use rce_output::status::{ClusterStatus, api};
 
 const SLOTS: f64 = 16384.0;
 

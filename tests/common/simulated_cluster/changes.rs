@@ -3,11 +3,11 @@
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use redis_cluster_exporter::commands::{CommandId, QUERIED_SETTINGS};
-use redis_cluster_exporter::model::address::Address;
-use redis_cluster_exporter::model::cluster_nodes::{FailureFlag, SlotDirection};
-use redis_cluster_exporter::model::errors::QueryError;
-use redis_cluster_exporter::model::slots::SlotSet;
+use rce_cluster::commands::{CommandId, QUERIED_SETTINGS};
+use rce_cluster::model::address::Address;
+use rce_cluster::model::cluster_nodes::{FailureFlag, SlotDirection};
+use rce_cluster::model::errors::QueryError;
+use rce_cluster::model::slots::SlotSet;
 
 use super::{Atomic, Cluster, Link, Process, Row, Server};
 

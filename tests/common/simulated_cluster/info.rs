@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::sync::Arc;
 
-use redis_cluster_exporter::model::cluster_nodes::NodeId;
-use redis_cluster_exporter::model::reply::Reply;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::reply::Reply;
 
 use super::replies::Shared;
 use super::{Atomic, Cluster, Link, Node, Server, node_id};

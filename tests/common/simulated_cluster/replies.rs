@@ -5,14 +5,14 @@ use std::fmt::Write as _;
 use std::sync::Arc;
 use std::time::Duration;
 
-use redis_cluster_exporter::commands::{CommandId, CommandReply, Frequency, Replies};
-use redis_cluster_exporter::model::address::Target;
-use redis_cluster_exporter::model::cluster_nodes::{FailureFlag, SlotDirection};
-use redis_cluster_exporter::model::errors::CommandError;
-use redis_cluster_exporter::model::node_snapshot::CertificateExpiry;
-use redis_cluster_exporter::model::reply::Reply;
-use redis_cluster_exporter::model::slots::{SLOT_COUNT, SlotSet};
-use redis_cluster_exporter::model::time::MonotonicTime;
+use rce_cluster::commands::{CommandId, CommandReply, Frequency, Replies};
+use rce_cluster::model::address::Target;
+use rce_cluster::model::cluster_nodes::{FailureFlag, SlotDirection};
+use rce_cluster::model::errors::CommandError;
+use rce_cluster::model::node_snapshot::CertificateExpiry;
+use rce_cluster::model::reply::Reply;
+use rce_cluster::model::slots::{SLOT_COUNT, SlotSet};
+use rce_cluster::model::time::MonotonicTime;
 
 use super::info::{bulk, links, settings};
 use super::{Cluster, Link, Node, Process, Row, Server};

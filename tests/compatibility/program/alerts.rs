@@ -6,11 +6,11 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use redis_cluster_exporter::checks::CHECKS;
-use redis_cluster_exporter::generated::alert_name;
-use redis_cluster_exporter::metrics::{self, ExpositionFormat};
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
-use redis_cluster_exporter::model::finding::Severity;
+use rce_cluster::model::cluster_nodes::FailureFlag;
+use rce_cluster::model::finding::Severity;
+use rce_diagnosis::checks::CHECKS;
+use rce_output::generators::alert_name;
+use rce_output::metrics::{self, ExpositionFormat};
 use serde_json::{Value as Json, json};
 
 use super::{assert_kept, read, released};

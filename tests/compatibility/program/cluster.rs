@@ -3,20 +3,20 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::commands::{CommandId, CommandReply, Replies};
+use rce_cluster::model::address::Address;
+use rce_cluster::model::cluster_nodes::FailureFlag;
+use rce_cluster::model::errors::{ErrorCause, QueryError};
+use rce_cluster::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::node_snapshot::new_connections::ConnectionProbe;
+use rce_cluster::model::reply::Reply;
+use rce_cluster::model::service::Service;
 use rce_cluster::model::watched_keys::{ConsumerGroup, KeyContents, OverdueJobs, StreamGroups, WatchedKey};
-use redis_cluster_exporter::commands::{CommandId, CommandReply, Replies};
-use redis_cluster_exporter::metrics::{SampleSource, all_metrics};
-use redis_cluster_exporter::model::address::Address;
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
-use redis_cluster_exporter::model::errors::{ErrorCause, QueryError};
-use redis_cluster_exporter::model::failover_traffic::FailoverTraffic;
-use redis_cluster_exporter::model::forecast::{Forecast, Resource, Usage, UsageDetail};
-use redis_cluster_exporter::model::new_connections::ConnectionProbe;
-use redis_cluster_exporter::model::node_snapshot::NodeSnapshot;
-use redis_cluster_exporter::model::reply::Reply;
-use redis_cluster_exporter::model::service::Service;
-use redis_cluster_exporter::parse::parse_slow_log;
-use redis_cluster_exporter::poll_result::PollResult;
+use rce_cluster::parse::parse_slow_log;
+use rce_output::metrics::{SampleSource, all_metrics};
+use rce_trackers::failover::FailoverTraffic;
+use rce_trackers::forecasts::{Forecast, Resource, Usage, UsageDetail};
 
 use crate::common::scenario::Analyzer;
 use crate::common::simulated_cluster::{Cluster, START, Server};

@@ -5,8 +5,8 @@ use std::fs;
 use std::path::Path;
 
 use itertools::Itertools;
-use redis_cluster_exporter::config::{Cluster, Config, PREFIX, Secret, Sources, load, web_config};
-use redis_cluster_exporter::model::finding::Severity;
+use rce_cluster::model::finding::Severity;
+use rce_polling::config::{Cluster, Config, PREFIX, Secret, Sources, load, web_config};
 use secrecy::ExposeSecret;
 use serde_json::{Value as Json, json};
 

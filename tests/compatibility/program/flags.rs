@@ -5,7 +5,7 @@ use std::fs;
 use std::path::Path;
 
 use clap::{Command, CommandFactory};
-use redis_cluster_exporter::cli::Cli;
+use rce_daemon::cli::Cli;
 
 use super::{assert_kept, read, released};
 

@@ -5,9 +5,9 @@ use std::fs;
 use std::path::Path;
 use std::sync::Arc;
 
-use redis_cluster_exporter::exporter_metrics::LastReload;
-use redis_cluster_exporter::metrics::{Metric, all_metrics};
-use redis_cluster_exporter::poll_result::PollResult;
+use rce_analysis::poll_result::PollResult;
+use rce_output::metrics::{Metric, all_metrics};
+use rce_polling::exporter_metrics::LastReload;
 use serde_json::Value as Json;
 
 use super::cluster::{NAME, broken_cluster, broken_cluster_on};

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
-use redis_cluster_exporter::model::log_message::LOG_MESSAGES;
+use rce_cluster::model::log_message::LOG_MESSAGES;
 
 use super::{assert_kept, read, released};
 

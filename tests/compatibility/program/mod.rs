@@ -18,10 +18,8 @@
 //! | `help.txt` | `--help` of all commands |
 //! | `http.json`, `metrics.txt` | responses of all routes; one series of each kind |
 //! | `keys.resp` | a file of its `repair save`, since 0.6.0; `tests/servers/repair/files.rs` restores it |
-//! | `library/` | Rust code that uses its public items; `tests/compatibility/library/mod.rs` compiles it |
 //! | `log_messages.txt` | names of all log messages, since 0.3.0 |
 //! | `notifications.tmpl` | the templates for Alertmanager, since 0.8.0 |
-//! | `public_items.txt` | its public Rust items, since 0.4.0; `tests/compatibility/library/public_items/` writes and reads it |
 //! | `scripts/` | the scripts of `deploy/scripts`, since 0.5.0; `tests/servers/planned_restarts/` runs them |
 //! | `settings.json` | the configurations of `tests/released/settings.yaml` that it accepted, and what they mean |
 //! | `state/` | state files and their format, since 0.4.0; `tests/core/checks/released_state/` writes and reads them |

@@ -7,10 +7,10 @@ use std::time::Duration;
 use crate::common::analyzed_replies::exposition;
 use crate::common::scenario::{Analyzer, CheckedPoll};
 use crate::common::simulated_cluster::{Cluster, Link};
-use redis_cluster_exporter::checks::CheckSettings;
-use redis_cluster_exporter::model::alert::Alert;
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
-use redis_cluster_exporter::model::finding::Severity;
+use rce_analysis::alerts::Alert;
+use rce_cluster::model::cluster_nodes::FailureFlag;
+use rce_cluster::model::finding::Severity;
+use rce_diagnosis::checks::CheckSettings;
 
 /// Polls each cluster at its second. Returns for each poll whether an alert of the check was due, or `None` if it had no alert.
 fn is_due(code: &str, polls: &[(u64, &Cluster)]) -> Vec<Option<bool>> {

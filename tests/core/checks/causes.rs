@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use redis_cluster_exporter::advice::Causes;
-use redis_cluster_exporter::model::alert::Alert;
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
+use rce_analysis::alerts::Alert;
+use rce_cluster::model::cluster_nodes::FailureFlag;
+use rce_diagnosis::advice::Causes;
 
 use crate::checks::polls::healthy;
 use crate::common::scenario::{Analyzer, CheckedPoll};

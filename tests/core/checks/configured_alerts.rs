@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use redis_cluster_exporter::checks::CheckSettings;
+use rce_diagnosis::checks::CheckSettings;
 
 use crate::checks::timeline::{Timeline, failed};
 use crate::common::simulated_cluster::Cluster;

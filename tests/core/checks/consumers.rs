@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use redis_cluster_exporter::commands::CommandId;
-use redis_cluster_exporter::metrics::{self, ExpositionFormat};
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
-use redis_cluster_exporter::poll_result::PollResult;
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::commands::CommandId;
+use rce_cluster::model::cluster_nodes::FailureFlag;
+use rce_output::metrics::{self, ExpositionFormat};
 
 use crate::common::samples::Samples;
 use crate::common::scenario::Analyzer;

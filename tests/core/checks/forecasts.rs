@@ -5,8 +5,8 @@ mod backtest;
 use std::sync::Arc;
 use std::time::Duration;
 
-use redis_cluster_exporter::checks::CHECKS;
-use redis_cluster_exporter::model::usage_series::UsageSeries;
+use rce_diagnosis::checks::CHECKS;
+use rce_trackers::forecasts::UsageSeries;
 
 use crate::common::analyzed_replies::samples;
 use crate::common::scenario::{Analyzer, CheckedPoll, analyze};

@@ -8,7 +8,7 @@ mod rendering;
 pub(super) mod storage;
 mod unserved_time;
 
-use redis_cluster_exporter::status::{ClusterStatus, api};
+use rce_output::status::{ClusterStatus, api};
 use serde_json::Value as Json;
 
 use super::requests::traffic::{Each, Traffic};

@@ -6,12 +6,12 @@ use std::time::Duration;
 use crate::common::fake_cluster::Served;
 use crate::common::scenario::{analyze, analyze_second, evidence};
 use crate::common::simulated_cluster::{Cluster, Link, Server};
-use redis_cluster_exporter::maintenance::node_selection::{NodeNames, Selection, select_nodes};
-use redis_cluster_exporter::maintenance::ok_to_stop::{self, Answer, StopAnswer, StopSimulation};
-use redis_cluster_exporter::maintenance::restart_plan::{plan_restart, plan_restart_below};
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
-use redis_cluster_exporter::poll_result::PollResult;
-use redis_cluster_exporter::status::{restart_plan, stop_answer};
+use rce_analysis::maintenance::node_selection::{NodeNames, Selection, select_nodes};
+use rce_analysis::maintenance::ok_to_stop::{self, Answer, StopAnswer, StopSimulation};
+use rce_analysis::maintenance::restart_plan::{plan_restart, plan_restart_below};
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::cluster_nodes::FailureFlag;
+use rce_output::status::{restart_plan, stop_answer};
 
 fn healthy() -> Cluster {
     Cluster::healthy(3, 1)
@@ -262,7 +262,7 @@ fn finds_nodes_by_address_host_id_pod_name_and_zone() {
 
 #[test]
 fn all_nodes_of_a_host_are_found_by_its_address() {
-    let port = |port| redis_cluster_exporter::model::address::Address::new("10.0.0.9", port);
+    let port = |port| rce_cluster::model::address::Address::new("10.0.0.9", port);
     let result = analyze(&healthy().at("m1", &port(7001)).at("r2", &port(7002))).0;
     assert_eq!(select_nodes(&result.view, &names(&["10.0.0.9"], &[])).members.len(), 2);
 }

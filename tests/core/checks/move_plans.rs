@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use redis_cluster_exporter::checks::Context;
-use redis_cluster_exporter::maintenance::slot_moves::{Goal, Measure, MovePlan, SlotStatistics, plan_moves};
-use redis_cluster_exporter::model::errors::CommandError;
-use redis_cluster_exporter::model::node_snapshot::SlotStat;
-use redis_cluster_exporter::model::previous_poll::PreviousPoll;
-use redis_cluster_exporter::status::move_plan::{render_json, render_text};
+use rce_analysis::maintenance::slot_moves::{Goal, Measure, MovePlan, SlotStatistics, plan_moves};
+use rce_cluster::model::errors::CommandError;
+use rce_cluster::model::node_snapshot::SlotStat;
+use rce_diagnosis::checks::Context;
+use rce_output::status::move_plan::{render_json, render_text};
+use rce_trackers::previous_poll::PreviousPoll;
 use serde_json::json;
 
 use crate::common::scenario::{Analyzer, CheckedPoll, commands};

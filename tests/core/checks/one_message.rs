@@ -6,8 +6,8 @@ use std::time::Duration;
 use crate::checks::polls::{healthy, poll_once};
 use crate::common::scenario::Analyzer;
 use crate::common::simulated_cluster::Cluster;
-use redis_cluster_exporter::checks::CheckSettings;
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
+use rce_cluster::model::cluster_nodes::FailureFlag;
+use rce_diagnosis::checks::CheckSettings;
 
 /// Polls for six minutes. Returns the second at which each check first had a due alert.
 fn find_first_alerts(

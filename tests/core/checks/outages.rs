@@ -8,7 +8,7 @@ mod zone_names;
 
 use std::time::Duration;
 
-use redis_cluster_exporter::status::check_report::render_json;
+use rce_output::status::check_report::render_json;
 use serde_json::Value as Json;
 
 use super::polls::on_all;

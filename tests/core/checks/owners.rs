@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use redis_cluster_exporter::history::History;
-use redis_cluster_exporter::model::cluster_labels::ClusterLabels;
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
-use redis_cluster_exporter::poll_result::{self, AnalysisSettings, PollResult};
-use redis_cluster_exporter::unreachable_together::UnreachableClusters;
+use rce_analysis::history::History;
+use rce_analysis::poll_result::{self, AnalysisSettings, PollResult};
+use rce_analysis::unreachable_together::UnreachableClusters;
+use rce_cluster::model::cluster_labels::ClusterLabels;
+use rce_cluster::model::cluster_nodes::FailureFlag;
 
 use crate::common::analyzed_replies::samples;
 use crate::common::scenario::Analyzer;

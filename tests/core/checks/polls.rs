@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use redis_cluster_exporter::commands::Replies;
-use redis_cluster_exporter::model::finding::{EvidenceValue, Finding};
-use redis_cluster_exporter::model::node_snapshot::NodeSnapshot;
-use redis_cluster_exporter::model::time::MonotonicTime;
-use redis_cluster_exporter::poll_result::AnalysisSettings;
+use rce_analysis::poll_result::AnalysisSettings;
+use rce_cluster::commands::Replies;
+use rce_cluster::model::finding::{EvidenceValue, Finding};
+use rce_cluster::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::time::MonotonicTime;
 
 use crate::common::scenario::{Analyzer, CheckedPoll};
 use crate::common::simulated_cluster::{Cluster, START};

@@ -7,10 +7,10 @@ mod versions;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use redis_cluster_exporter::history::{History, SavedState};
-use redis_cluster_exporter::model::address::Target;
-use redis_cluster_exporter::model::node_snapshot::KeyCount;
-use redis_cluster_exporter::model::time::WallClock;
+use rce_analysis::history::{History, SavedState};
+use rce_cluster::model::address::Target;
+use rce_cluster::model::node_snapshot::KeyCount;
+use rce_cluster::model::time::WallClock;
 use serde_json::Value as Json;
 
 use super::timeline::{Timeline, failed, restarted, with_keys};

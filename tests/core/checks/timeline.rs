@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
+use rce_cluster::model::cluster_nodes::FailureFlag;
 
 use crate::common::scenario::{Analyzer, CheckedPoll};
 use crate::common::simulated_cluster::{Cluster, START};

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use redis_cluster_exporter::poll_result::PollResult;
+use rce_analysis::poll_result::PollResult;
 
 use crate::common::scenario::Analyzer;
 use crate::common::simulated_cluster::Cluster;

@@ -1,6 +1,6 @@
 //! What node tables, CLUSTER INFO and INFO show alone and together.
 
-use redis_cluster_exporter::commands::CommandId::{ClusterInfo, ClusterNodes, Info};
+use rce_cluster::commands::CommandId::{ClusterInfo, ClusterNodes, Info};
 
 use super::{cluster_info, dead_shard, judge, recorded, table};
 use crate::common::captures;

@@ -1,7 +1,7 @@
 //! The same replies as people paste them: each form gives the same findings.
 
-use redis_cluster_exporter::paste::{MAX_NODES, PasteError, PastedText, judge_texts};
-use redis_cluster_exporter::poll_result::AnalysisSettings;
+use rce_analysis::paste::{MAX_NODES, PasteError, PastedText, judge_texts};
+use rce_analysis::poll_result::AnalysisSettings;
 
 use super::{cluster_info, dead_shard, judge, table, try_to_judge};
 

@@ -1,7 +1,7 @@
 //! A reply that is cut off or filtered: what it lacks does not count as lost.
 
 use itertools::Itertools;
-use redis_cluster_exporter::commands::CommandId;
+use rce_cluster::commands::CommandId;
 
 use super::{Report, cluster_info, dead_shard, judge, recorded, table, try_to_judge};
 use crate::common::captures;

@@ -8,10 +8,10 @@ mod incomplete;
 mod nodes_conf;
 mod refusals;
 
-use redis_cluster_exporter::commands::CommandId;
-use redis_cluster_exporter::paste::{PasteResult, PastedText, judge_texts};
-use redis_cluster_exporter::poll_result::AnalysisSettings;
-use redis_cluster_exporter::status::check_report::{TextOptions, render_paste_json, render_paste_text};
+use rce_analysis::paste::{PasteResult, PastedText, judge_texts};
+use rce_analysis::poll_result::AnalysisSettings;
+use rce_cluster::commands::CommandId;
+use rce_output::status::check_report::{TextOptions, render_paste_json, render_paste_text};
 use serde_json::Value as Json;
 
 use crate::common::captures;

@@ -1,7 +1,7 @@
 //! Files with which a server does not start. The expectations are those of the real servers that the reports name.
 
-use redis_cluster_exporter::paste::{PasteError, PasteResult, PastedText, judge_texts};
-use redis_cluster_exporter::poll_result::AnalysisSettings;
+use rce_analysis::paste::{PasteError, PasteResult, PastedText, judge_texts};
+use rce_analysis::poll_result::AnalysisSettings;
 
 use super::{Report, table};
 

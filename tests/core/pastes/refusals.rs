@@ -1,7 +1,7 @@
 //! Texts that are not judged, and what their errors say.
 
-use redis_cluster_exporter::paste::{PasteError, PastedText, judge_texts};
-use redis_cluster_exporter::poll_result::AnalysisSettings;
+use rce_analysis::paste::{PasteError, PastedText, judge_texts};
+use rce_analysis::poll_result::AnalysisSettings;
 
 use super::{judge, table};
 

@@ -1,14 +1,14 @@
 //! What the operations do about absent nodes.
 
-use redis_cluster_exporter::model::address::Target;
-use redis_cluster_exporter::model::slots::SlotSet;
-use redis_cluster_exporter::operations::rejoin::absent::list_awaited_nodes;
-use redis_cluster_exporter::operations::topology::assign::{self, Census, Request};
-use redis_cluster_exporter::operations::topology::close_slots::decide_move;
+use rce_cluster::model::address::Target;
+use rce_cluster::model::cluster_nodes::FailureFlag::Fail;
+use rce_cluster::model::slots::SlotSet;
+use rce_diagnosis::operations::rejoin::absent::list_awaited_nodes;
+use rce_diagnosis::operations::topology::assign::{self, Census, Request};
+use rce_diagnosis::operations::topology::close_slots::decide_move;
 
 use super::poll;
 use crate::common::simulated_cluster::{Cluster, Link};
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag::Fail;
 
 fn keeps_hold(cluster: &Cluster, named: &str, holder: &str) -> bool {
     let holder = Target::Tcp(cluster.address(holder));

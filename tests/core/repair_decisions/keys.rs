@@ -2,20 +2,18 @@
 
 use std::sync::Arc;
 
+use rce_cluster::model::address::Target;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::info::Info;
+use rce_cluster::model::service::{Service, ServiceFacts};
 use rce_cluster::model::slots::compute_slot;
-use redis_cluster_exporter::model::address::Target;
-use redis_cluster_exporter::model::cluster_view::ClusterView;
-use redis_cluster_exporter::model::info::Info;
-use redis_cluster_exporter::model::service::{Service, ServiceFacts};
-use redis_cluster_exporter::operations::decision::Refusal;
-use redis_cluster_exporter::operations::holds::{SyncSettings, check_release};
-use redis_cluster_exporter::operations::key_access::choose_batch_bytes;
-use redis_cluster_exporter::operations::managed::check_command;
-use redis_cluster_exporter::operations::nodes::find_node;
-use redis_cluster_exporter::operations::rejoin::{
-    describe_membership, is_outdated_primary, list_possible_holders,
-};
-use redis_cluster_exporter::operations::routes::{Route, Routes};
+use rce_diagnosis::operations::decision::Refusal;
+use rce_diagnosis::operations::holds::{SyncSettings, check_release};
+use rce_diagnosis::operations::key_access::choose_batch_bytes;
+use rce_diagnosis::operations::managed::check_command;
+use rce_diagnosis::operations::nodes::find_node;
+use rce_diagnosis::operations::rejoin::{describe_membership, is_outdated_primary, list_possible_holders};
+use rce_diagnosis::operations::routes::{Route, Routes};
 
 use crate::common::scenario::Analyzer;
 use crate::common::simulated_cluster::{Cluster, Link};

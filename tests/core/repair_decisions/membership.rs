@@ -1,8 +1,8 @@
 //! Which nodes are forgotten, met, reset, or given a setting or functions.
 
-use redis_cluster_exporter::model::address::Target;
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag::Fail;
-use redis_cluster_exporter::operations::topology::{forget, functions, meet, resync, set};
+use rce_cluster::model::address::Target;
+use rce_cluster::model::cluster_nodes::FailureFlag::Fail;
+use rce_diagnosis::operations::topology::{forget, functions, meet, resync, set};
 
 use super::{assert_begins, describe, poll, with_failed_m1, with_keys};
 use crate::common::simulated_cluster::{Cluster, Link};
@@ -53,7 +53,7 @@ fn passwords_are_no_arguments() {
 
 fn read_server(cluster: &Cluster, name: &str) -> meet::Server {
     let replies = cluster.replies_of(name);
-    let snapshot = redis_cluster_exporter::parse::parse_replies(&replies, &mut Default::default());
+    let snapshot = rce_cluster::parse::parse_replies(&replies, &mut Default::default());
     let reply = snapshot.cluster_nodes.unwrap();
 
     meet::Server {

@@ -9,9 +9,9 @@ mod promote;
 mod risks;
 mod slots;
 
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
-use redis_cluster_exporter::model::cluster_view::ClusterView;
-use redis_cluster_exporter::operations::topology::plan::{Decision, Stop};
+use rce_cluster::model::cluster_nodes::FailureFlag;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_diagnosis::operations::topology::plan::{Decision, Stop};
 
 use crate::common::scenario::Analyzer;
 use crate::common::simulated_cluster::{Cluster, Link};

@@ -1,10 +1,10 @@
 //! When a replica is promoted, and by which method.
 
-use redis_cluster_exporter::model::address::Address;
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag::{Fail, Pfail};
-use redis_cluster_exporter::model::errors::QueryError;
-use redis_cluster_exporter::operations::topology::plan::Stop;
-use redis_cluster_exporter::operations::topology::promote::{self, Method, Request, Threat};
+use rce_cluster::model::address::Address;
+use rce_cluster::model::cluster_nodes::FailureFlag::{Fail, Pfail};
+use rce_cluster::model::errors::QueryError;
+use rce_diagnosis::operations::topology::plan::Stop;
+use rce_diagnosis::operations::topology::promote::{self, Method, Request, Threat};
 
 use super::{assert_begins, describe, poll, with_failed_m1, with_keys};
 use crate::common::simulated_cluster::{Cluster, Link};

@@ -7,10 +7,10 @@ use crate::common::simulated_cluster::{Cluster, Server};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::{Index, select};
-use redis_cluster_exporter::commands::{CommandId, Replies};
-use redis_cluster_exporter::model::node_snapshot::NodeSnapshot;
-use redis_cluster_exporter::model::reply::Reply;
-use redis_cluster_exporter::parse::{self, ParseCache};
+use rce_cluster::commands::{CommandId, Replies};
+use rce_cluster::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::reply::Reply;
+use rce_cluster::parse::{self, ParseCache};
 
 fn config(cases: u32) -> ProptestConfig {
     // Failing cases are printed, not written to a file next to the sources.

@@ -7,7 +7,7 @@ use std::path::Path;
 
 use super::fuzz_seeds::{self, Seed};
 use crate::fuzz::{Outcome, files, mutate, nodes, paste, polls};
-use redis_cluster_exporter::model::reply::Reply;
+use rce_cluster::model::reply::Reply;
 
 /// Runs a target with its initial inputs and with those that once failed, or writes them to `FUZZ_CORPUS`.
 fn run_inputs(target: &str, mut seeds: Vec<Seed>, run: fn(&[u8]) -> Outcome) {

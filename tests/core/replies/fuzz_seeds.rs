@@ -5,8 +5,8 @@ use std::fs;
 use std::path::Path;
 use std::rc::Rc;
 
-use redis_cluster_exporter::commands::{CommandId, Replies};
-use redis_cluster_exporter::model::reply::Reply;
+use rce_cluster::commands::{CommandId, Replies};
+use rce_cluster::model::reply::Reply;
 
 use crate::common::captures::{self, State};
 use crate::fuzz::disclosure::SECRET;

@@ -3,9 +3,9 @@
 use crate::common::analyzed_replies::{analyze_replies, exposition, samples};
 use crate::common::hostile::{bytes, put, replies_with, strange_texts};
 use crate::common::simulated_cluster::Cluster;
-use redis_cluster_exporter::commands::CommandId;
-use redis_cluster_exporter::model::address::AddressTranslator;
-use redis_cluster_exporter::model::reply::Reply;
+use rce_cluster::commands::CommandId;
+use rce_cluster::model::address::AddressTranslator;
+use rce_cluster::model::reply::Reply;
 
 /// Longest label value.
 const LONGEST: usize = 261;

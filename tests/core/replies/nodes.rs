@@ -6,15 +6,15 @@ use std::sync::Arc;
 
 use crate::common::captures;
 use crate::common::recorded_nodes::for_every_node;
-use redis_cluster_exporter::commands::{CommandId, QUERIED_SETTINGS};
-use redis_cluster_exporter::model::clock_offset::ClockOffset;
-use redis_cluster_exporter::model::cluster_nodes::Role;
-use redis_cluster_exporter::model::errors::{CommandError, CommandResult, QueryError};
-use redis_cluster_exporter::model::info::Info;
-use redis_cluster_exporter::model::node_snapshot::{BusDirection, BusLinks, NodeSnapshot};
-use redis_cluster_exporter::model::reply::Reply;
-use redis_cluster_exporter::model::time::{WallClock, WallTime};
-use redis_cluster_exporter::parse::{self, ParseCache};
+use rce_cluster::commands::{CommandId, QUERIED_SETTINGS};
+use rce_cluster::model::clock_offset::ClockOffset;
+use rce_cluster::model::cluster_nodes::Role;
+use rce_cluster::model::errors::{CommandError, CommandResult, QueryError};
+use rce_cluster::model::info::Info;
+use rce_cluster::model::node_snapshot::{BusDirection, BusLinks, NodeSnapshot};
+use rce_cluster::model::reply::Reply;
+use rce_cluster::model::time::{WallClock, WallTime};
+use rce_cluster::parse::{self, ParseCache};
 
 /// Every part of a snapshot: the command that it comes from, and the error if it is missing.
 fn parts(snapshot: &NodeSnapshot) -> Vec<(CommandId, Option<&CommandError>)> {

@@ -11,17 +11,17 @@ use proptest::collection::{btree_map, vec};
 use proptest::option;
 use proptest::prelude::*;
 use proptest::sample::{Index, select};
-use redis_cluster_exporter::commands::{CommandId, CommandReply, Replies};
-use redis_cluster_exporter::model::address::{Address, Target};
-use redis_cluster_exporter::model::cluster_nodes::{
+use rce_cluster::commands::{CommandId, CommandReply, Replies};
+use rce_cluster::model::address::{Address, Target};
+use rce_cluster::model::cluster_nodes::{
     ClusterNodes, FailureFlag, NodeId, NodeRow, OpenSlot, Role, SlotDirection,
 };
-use redis_cluster_exporter::model::errors::CommandError;
-use redis_cluster_exporter::model::node_snapshot::CertificateExpiry;
-use redis_cluster_exporter::model::reply::Reply;
-use redis_cluster_exporter::model::slots::SlotSet;
-use redis_cluster_exporter::model::time::MonotonicTime;
-use redis_cluster_exporter::parse::{self, ParseCache};
+use rce_cluster::model::errors::CommandError;
+use rce_cluster::model::node_snapshot::CertificateExpiry;
+use rce_cluster::model::reply::Reply;
+use rce_cluster::model::slots::SlotSet;
+use rce_cluster::model::time::MonotonicTime;
+use rce_cluster::parse::{self, ParseCache};
 
 /// Runs this number of cases, or `PROPTEST_CASES`.
 fn config(cases: u32) -> ProptestConfig {

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use crate::common::captures::State;
-use redis_cluster_exporter::model::address::AddressTranslator;
-use redis_cluster_exporter::poll_result::PollResult;
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::address::AddressTranslator;
 
 /// The result of one poll of a recorded state.
 fn poll_once(state: &State) -> Arc<PollResult> {

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::common::captures::{self, State};
-use redis_cluster_exporter::history::History;
-use redis_cluster_exporter::metrics::{self, ExpositionFormat};
-use redis_cluster_exporter::model::slots::SlotSet;
-use redis_cluster_exporter::poll_result::{self, AnalysisSettings};
+use rce_analysis::history::History;
+use rce_analysis::poll_result::{self, AnalysisSettings};
+use rce_cluster::model::slots::SlotSet;
+use rce_output::metrics::{self, ExpositionFormat};
 
 /// Samples by series, without the label of the cluster. Fails on duplicate series.
 fn samples(state: &State) -> BTreeMap<String, f64> {

@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 
 use crate::common::simulated_cluster::{Cluster, Link, Server};
-use redis_cluster_exporter::commands::{CommandId, QUERIED_SETTINGS};
-use redis_cluster_exporter::model::cluster_nodes::{FailureFlag, NodeRow, Role, SlotDirection};
-use redis_cluster_exporter::model::errors::CommandError;
-use redis_cluster_exporter::model::migration::{MigrationSide, MigrationStatus};
-use redis_cluster_exporter::model::node_snapshot::NodeSnapshot;
-use redis_cluster_exporter::model::slots::SlotSet;
-use redis_cluster_exporter::parse::{self, ParseCache};
+use rce_cluster::commands::{CommandId, QUERIED_SETTINGS};
+use rce_cluster::model::cluster_nodes::{FailureFlag, NodeRow, Role, SlotDirection};
+use rce_cluster::model::errors::CommandError;
+use rce_cluster::model::migration::{MigrationSide, MigrationStatus};
+use rce_cluster::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::slots::SlotSet;
+use rce_cluster::parse::{self, ParseCache};
 
 fn parse_snapshots(cluster: &Cluster) -> BTreeMap<String, NodeSnapshot> {
     let mut tables = ParseCache::default();

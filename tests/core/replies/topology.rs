@@ -6,9 +6,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::common::captures;
 use crate::common::naive_parser::{Files, NaiveRow};
 use crate::common::recorded_nodes::for_every_node;
-use redis_cluster_exporter::model::cluster_nodes::{FailureFlag, NodeRow, Role, SlotDirection};
-use redis_cluster_exporter::model::migration::{MigrationLogEntry, MigrationSide, MigrationStatus};
-use redis_cluster_exporter::parse::{self, ParseCache};
+use rce_cluster::model::cluster_nodes::{FailureFlag, NodeRow, Role, SlotDirection};
+use rce_cluster::model::migration::{MigrationLogEntry, MigrationSide, MigrationStatus};
+use rce_cluster::parse::{self, ParseCache};
 
 fn compare_row(row: &NodeRow, naive: &NaiveRow) -> Result<(), String> {
     let flag = |name: &str| naive.flags.iter().any(|flag| flag == name);

@@ -7,8 +7,8 @@ mod rules;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use redis_cluster_exporter::advice::AT_THE_END;
-use redis_cluster_exporter::checks::{CHECKS, Check};
+use rce_diagnosis::advice::AT_THE_END;
+use rce_diagnosis::checks::{CHECKS, Check};
 
 use crate::common::scenario::steps::list_reached_situations;
 

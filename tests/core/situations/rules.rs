@@ -1,6 +1,6 @@
 //! The rules for steps find what they are meant to find.
 
-use redis_cluster_exporter::model::finding::Finding;
+use rce_cluster::model::finding::Finding;
 
 use crate::common::scenario::step_rules::{find_placeholder, find_shell_syntax};
 

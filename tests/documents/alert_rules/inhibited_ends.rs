@@ -11,12 +11,12 @@ use std::fs;
 use std::ops::Range;
 use std::time::Duration;
 
+use rce_analysis::history::History;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::finding::{CheckState, Finding, Subject};
 use rce_diagnosis::checks::{AlertLabels, list_inhibiting_checks};
-use redis_cluster_exporter::checks::{CHECKS, Check, CheckResult};
-use redis_cluster_exporter::generated::alert_name;
-use redis_cluster_exporter::history::History;
-use redis_cluster_exporter::model::cluster_view::ClusterView;
-use redis_cluster_exporter::model::finding::{CheckState, Finding, Subject};
+use rce_diagnosis::checks::{CHECKS, Check, CheckResult};
+use rce_output::generators::alert_name;
 use serde_json::{Value, json};
 
 use super::{alerts, inhibition, installed_program, root, run, yaml};

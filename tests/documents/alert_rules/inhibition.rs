@@ -7,8 +7,8 @@ use std::net::TcpStream;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use redis_cluster_exporter::checks::CHECKS;
-use redis_cluster_exporter::generated::alert_name;
+use rce_diagnosis::checks::CHECKS;
+use rce_output::generators::alert_name;
 use serde_json::{Value, json};
 
 use crate::common::real_servers::{await_that, end, free_port};

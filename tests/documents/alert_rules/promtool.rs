@@ -1,7 +1,7 @@
 //! Writes `alerts/tests/health.test.yml`: every alert of a check fires with its labels and texts, and ends.
 
-use redis_cluster_exporter::checks::CHECKS;
-use redis_cluster_exporter::generated::alert_name;
+use rce_diagnosis::checks::CHECKS;
+use rce_output::generators::alert_name;
 
 /// The tests in promtool's format.
 pub(crate) fn health_tests() -> String {

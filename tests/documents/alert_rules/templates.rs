@@ -3,7 +3,7 @@
 use std::fs;
 use std::process::Command;
 
-use redis_cluster_exporter::generated::notification_templates;
+use rce_output::generators::notification_templates;
 use serde_json::{Map, Value, json};
 
 use super::installed_program;

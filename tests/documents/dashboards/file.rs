@@ -3,7 +3,7 @@
 use std::iter::once;
 use std::sync::LazyLock;
 
-use redis_cluster_exporter::generated::generate_dashboards;
+use rce_output::generators::generate_dashboards;
 use serde_json::Value;
 
 /// One of `dashboards/*.json`.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use redis_cluster_exporter::checks::CHECKS;
+use rce_diagnosis::checks::CHECKS;
 use serde_json::{Value, json};
 
 use super::file::{Dashboard, Panel, list, text};

@@ -3,12 +3,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use redis_cluster_exporter::checks::{CHECKS, Check};
-use redis_cluster_exporter::exporter_metrics::ExporterMetrics;
-use redis_cluster_exporter::metrics::{self, MetricKind};
-use redis_cluster_exporter::model::check_limits::Limits;
-use redis_cluster_exporter::model::finding::Severity;
-use redis_cluster_exporter::model::time::{MonotonicTime, WallClock};
+use rce_cluster::model::check_limits::Limits;
+use rce_cluster::model::finding::Severity;
+use rce_cluster::model::time::{MonotonicTime, WallClock};
+use rce_diagnosis::checks::{CHECKS, Check};
+use rce_output::metrics::{self, MetricKind};
+use rce_polling::exporter_metrics::ExporterMetrics;
 use serde_json::Value;
 
 use super::file::{Dashboard, Panel, list, text};

@@ -1,6 +1,6 @@
 //! Panels use the exporters that reach the most nodes, and show no value if no exporter sees the cluster.
 
-use redis_cluster_exporter::metrics::SeriesSet;
+use rce_output::metrics::SeriesSet;
 use serde_json::Value;
 
 use super::evaluate::{assert_sums, assert_values, find_query, series};

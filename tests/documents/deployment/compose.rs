@@ -4,8 +4,8 @@
 use std::collections::BTreeSet;
 
 use clap::Parser;
-use redis_cluster_exporter::cli::Cli;
-use redis_cluster_exporter::config;
+use rce_daemon::cli::Cli;
+use rce_polling::config;
 
 use super::{absolute, as_text, at, list, program_name, run, text, yaml};
 use crate::common::real_servers::available;
@@ -138,7 +138,7 @@ fn build_context_contains_all_files_of_the_image() {
         assert!(absolute(path).exists(), "{path}");
     }
 
-    for included in text("src/program.rs").split("include_str!(\"../").skip(1) {
+    for included in text("src/main.rs").split("include_str!(\"../").skip(1) {
         assert!(kept.iter().any(|path| included.starts_with(path)), "not in the context: {included:.40}");
     }
 

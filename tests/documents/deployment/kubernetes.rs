@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 
-use redis_cluster_exporter::config::{self, Secret, Sources};
-use redis_cluster_exporter::generated;
+use rce_output::generators;
+use rce_polling::config::{self, Secret, Sources};
 use serde_json::{Value, json};
 
 use super::{absolute, as_text, at, files, list, text, yaml};
@@ -16,7 +16,7 @@ pub(super) const PROMETHEUS_RULE: &str = "alerts/prometheusrule.json";
 
 /// The rule files of `alerts/` as one PrometheusRule. kustomize, the Helm chart and the mixin read it.
 fn prometheus_rule() -> Value {
-    let rules = [generated::health_rules(), text("alerts/exporter.rules.yml")];
+    let rules = [generators::health_rules(), text("alerts/exporter.rules.yml")];
     let groups = rules.iter().flat_map(|rules| {
         let rules: Value = serde_saphyr::from_str(rules).unwrap();
         list(&rules["groups"]).to_vec()

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fs;
 
 use clap::Parser;
-use redis_cluster_exporter::cli::Cli;
+use rce_daemon::cli::Cli;
 
 use super::{run, text};
 use crate::common::real_servers::available;

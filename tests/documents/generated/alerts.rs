@@ -1,9 +1,9 @@
 //! Tables of `docs/reference/alerts.md`: the questions, the alerts of each question with their thresholds, which alert inhibits which, and the
 //! alerts about the exporter itself.
 
-use redis_cluster_exporter::checks::CHECKS;
-use redis_cluster_exporter::generated::{alert_name, list_default_cells};
-use redis_cluster_exporter::model::finding::Severity;
+use rce_cluster::model::finding::Severity;
+use rce_diagnosis::checks::CHECKS;
+use rce_output::generators::{alert_name, list_default_cells};
 use serde_json::Value;
 
 use super::blocks::{codes, replace_block, table};

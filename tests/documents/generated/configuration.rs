@@ -2,9 +2,9 @@
 //! of `docs/reference/commands.md`.
 
 use clap::{Arg, ArgAction, Command, CommandFactory};
-use redis_cluster_exporter::cli::Cli;
-use redis_cluster_exporter::config::{self, PREFIX, Sources};
-use redis_cluster_exporter::model::log_message::LOG_MESSAGES;
+use rce_cluster::model::log_message::LOG_MESSAGES;
+use rce_daemon::cli::Cli;
+use rce_polling::config::{self, PREFIX, Sources};
 
 use super::blocks::{replace_block, table};
 use crate::common::config_example::{ConfigKey, config_keys};

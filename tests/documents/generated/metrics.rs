@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use redis_cluster_exporter::exporter_metrics::{ExporterMetrics, LastReload};
-use redis_cluster_exporter::metrics::{METRIC_GROUPS, Metric, MetricKind, SeriesSet};
-use redis_cluster_exporter::model::time::{MonotonicTime, WallClock};
+use rce_cluster::model::time::{MonotonicTime, WallClock};
+use rce_output::metrics::{METRIC_GROUPS, Metric, MetricKind, SeriesSet};
+use rce_polling::exporter_metrics::{ExporterMetrics, LastReload};
 
 use super::blocks::{codes, replace_block, table};
 

@@ -1,9 +1,9 @@
 //! Generated parts of `docs/reference/redis-acl.md`: the ACL commands for each server version, and the table of all commands.
 
+use rce_cluster::commands::{COMMANDS, Command, Frequency, Need};
 use rce_cluster::model::watched_keys::key_commands::KeyCommand;
-use redis_cluster_exporter::checks::CHECKS;
-use redis_cluster_exporter::commands::{COMMANDS, Command, Frequency, Need};
-use redis_cluster_exporter::generated::{ACL_SERVERS, acl_line, acl_line_without_settings};
+use rce_diagnosis::checks::CHECKS;
+use rce_output::generators::{ACL_SERVERS, acl_line, acl_line_without_settings};
 
 use super::blocks::{replace_block, table};
 

@@ -1,6 +1,6 @@
 //! The questions by which `docs/reference/alerts.md` groups the alerts. Each check belongs to exactly one question.
 
-use redis_cluster_exporter::checks::{CHECKS, Check};
+use rce_diagnosis::checks::{CHECKS, Check};
 
 /// A question about a cluster. The answer is yes if all its checks are clear.
 pub(crate) struct Question {

@@ -2,7 +2,7 @@
 
 use clap::error::ErrorKind;
 use clap::{CommandFactory, Parser};
-use redis_cluster_exporter::cli::Cli;
+use rce_daemon::cli::Cli;
 
 use super::reader::absolute;
 

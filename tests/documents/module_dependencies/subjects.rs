@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use redis_cluster_exporter::checks::CHECKS;
+use rce_diagnosis::checks::CHECKS;
 
 use super::source_file::{SourceFile, read_sources};
 

@@ -8,13 +8,13 @@ use std::process::{Command, Stdio};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use redis_cluster_exporter::exporter_metrics::ExporterMetrics;
-use redis_cluster_exporter::http::body::Body;
-use redis_cluster_exporter::http::metrics_endpoint::{MetricsCache, MetricsSource};
-use redis_cluster_exporter::metrics::ExpositionFormat;
-use redis_cluster_exporter::model::address::AddressTranslator;
-use redis_cluster_exporter::model::time::MonotonicTime;
-use redis_cluster_exporter::poll_result::PollResult;
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::address::AddressTranslator;
+use rce_cluster::model::time::MonotonicTime;
+use rce_daemon::http::body::Body;
+use rce_daemon::http::metrics_endpoint::{MetricsCache, MetricsSource};
+use rce_output::metrics::ExpositionFormat;
+use rce_polling::exporter_metrics::ExporterMetrics;
 use web::{get, limits, now, result, start};
 
 fn source(exporter: &Arc<ExporterMetrics>, results: &[Arc<PollResult>]) -> MetricsSource {

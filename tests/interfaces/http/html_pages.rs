@@ -9,14 +9,14 @@ use crate::common::html_page::Page;
 use crate::common::scenario::{Analyzer, analyze, analyze_second};
 use crate::common::simulated_cluster::Cluster;
 use crate::common::web::{ask, get, limits, now, result, start};
-use redis_cluster_exporter::advice;
-use redis_cluster_exporter::checks::{CHECKS, CheckSettings};
-use redis_cluster_exporter::commands::CommandId;
-use redis_cluster_exporter::model::address::{Address, AddressTranslator};
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
-use redis_cluster_exporter::model::finding::Severity;
-use redis_cluster_exporter::poll_result::PollResult;
-use redis_cluster_exporter::status::{self, ClusterStatus};
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::commands::CommandId;
+use rce_cluster::model::address::{Address, AddressTranslator};
+use rce_cluster::model::cluster_nodes::FailureFlag;
+use rce_cluster::model::finding::Severity;
+use rce_diagnosis::advice;
+use rce_diagnosis::checks::{CHECKS, CheckSettings};
+use rce_output::status::{self, ClusterStatus};
 
 const BROWSER_ACCEPT: &str = "Accept: text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8\r\n";
 

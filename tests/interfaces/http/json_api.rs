@@ -8,14 +8,14 @@ use crate::common::scenario::Analyzer;
 use crate::common::simulated_cluster::{Cluster, START, Server as Played};
 use crate::common::web::{Server, ask, get, limits, now, result, start};
 use jsonschema::Validator;
-use redis_cluster_exporter::checks::CheckSettings;
-use redis_cluster_exporter::commands::CommandId;
-use redis_cluster_exporter::metrics::{self, ExpositionFormat};
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
-use redis_cluster_exporter::model::event_log::EventLog;
-use redis_cluster_exporter::model::time::{Now, WallClock};
-use redis_cluster_exporter::poll_result::PollResult;
-use redis_cluster_exporter::status::{ClusterStatus, api};
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::commands::CommandId;
+use rce_cluster::model::cluster_nodes::FailureFlag;
+use rce_cluster::model::event_log::EventLog;
+use rce_cluster::model::time::{Now, WallClock};
+use rce_diagnosis::checks::CheckSettings;
+use rce_output::metrics::{self, ExpositionFormat};
+use rce_output::status::{ClusterStatus, api};
 use serde_json::{Value as Json, json};
 
 const STEP: Duration = Duration::from_secs(5);
@@ -271,7 +271,7 @@ async fn status_code_says_whether_nodes_may_be_stopped() {
 #[tokio::test]
 async fn cluster_is_stale_when_its_last_result_is_old() {
     let server = start(&["a"], limits(), false).await;
-    let long_ago = redis_cluster_exporter::model::time::MonotonicTime(now().0 - 4 * 3_600_000_000);
+    let long_ago = rce_cluster::model::time::MonotonicTime(now().0 - 4 * 3_600_000_000);
 
     for (at, stale) in [(now(), false), (long_ago, true)] {
         server.results[0].send_replace(Some(result("a", at)));

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use redis_cluster_exporter::checks::CHECKS;
+use rce_diagnosis::checks::CHECKS;
 
 use crate::common::exporter::Exporter;
 use crate::common::fake_cluster::Served;

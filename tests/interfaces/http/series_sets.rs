@@ -1,6 +1,6 @@
 //! `/metrics?series=`: the two sets divide the response between them.
 
-use redis_cluster_exporter::metrics::SeriesSet;
+use rce_output::metrics::SeriesSet;
 
 use crate::common::exporter::Exporter;
 use crate::common::fake_cluster::Served;

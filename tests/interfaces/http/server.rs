@@ -8,8 +8,8 @@ mod connections;
 use std::sync::Arc;
 use std::time::Instant;
 
-use redis_cluster_exporter::http::{ConnectionLimits, health};
-use redis_cluster_exporter::model::time::MonotonicTime;
+use rce_cluster::model::time::MonotonicTime;
+use rce_daemon::http::{ConnectionLimits, health};
 use tokio::net::TcpListener;
 use web::*;
 

@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use redis_cluster_exporter::commands::CommandId;
-use redis_cluster_exporter::model::address::Address;
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
-use redis_cluster_exporter::paste::{PastedText, judge_texts};
-use redis_cluster_exporter::poll_result::{AnalysisSettings, PollResult};
-use redis_cluster_exporter::status::check_report::{BriefOptions, TextOptions, render_text};
+use rce_analysis::paste::{PastedText, judge_texts};
+use rce_analysis::poll_result::{AnalysisSettings, PollResult};
+use rce_cluster::commands::CommandId;
+use rce_cluster::model::address::Address;
+use rce_cluster::model::cluster_nodes::FailureFlag;
+use rce_output::status::check_report::{BriefOptions, TextOptions, render_text};
 
 use crate::common::captures;
 use crate::common::golden::{golden, golden_output};

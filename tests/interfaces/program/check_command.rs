@@ -9,9 +9,9 @@ use crate::common::captures::{self, State};
 use crate::common::fake_cluster::Served;
 use crate::common::golden::golden;
 use crate::common::simulated_cluster::Cluster;
-use redis_cluster_exporter::capture::{self, Anonymiser};
-use redis_cluster_exporter::checks::CHECKS;
-use redis_cluster_exporter::commands::{CommandId, Replies};
+use rce_cluster::commands::{CommandId, Replies};
+use rce_diagnosis::checks::CHECKS;
+use rce_polling::capture::{self, Anonymiser};
 use serde_json::Value as Json;
 use tempfile::TempDir;
 

@@ -8,9 +8,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use redis_cluster_exporter::config::{Config, Secret, Sources, load};
-use redis_cluster_exporter::model::check_limits::Limits;
-use redis_cluster_exporter::model::finding::Severity;
+use rce_cluster::model::check_limits::Limits;
+use rce_cluster::model::finding::Severity;
+use rce_polling::config::{Config, Secret, Sources, load};
 use secrecy::ExposeSecret;
 
 fn case(name: &str) -> PathBuf {

@@ -5,7 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use redis_cluster_exporter::run::export::{MIGRATION, PROMETHEUS};
+use rce_daemon::run::export::{MIGRATION, PROMETHEUS};
 use tempfile::{TempDir, tempdir};
 
 use super::export::export;

@@ -7,9 +7,9 @@ mod older_files;
 
 use std::time::Duration;
 
-use redis_cluster_exporter::checks::CHECKS;
-use redis_cluster_exporter::generated::alert_name;
-use redis_cluster_exporter::model::alert::Alert;
+use rce_analysis::alerts::Alert;
+use rce_diagnosis::checks::CHECKS;
+use rce_output::generators::alert_name;
 use serde_json::{Value, json};
 
 use crate::common::exporter::{CLUSTER, Exporter};

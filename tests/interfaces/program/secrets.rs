@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use redis_cluster_exporter::config::{Sources, load, web_config};
+use rce_polling::config::{Sources, load, web_config};
 use tempfile::tempdir;
 
 const SECRET: &str = "hunter2";

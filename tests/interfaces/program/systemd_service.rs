@@ -12,8 +12,8 @@ use std::time::{Duration, Instant};
 use crate::common::real_servers::{end, signal};
 use crate::common::web::{self, HOUR};
 use arc_swap::ArcSwap;
-use redis_cluster_exporter::http::{Clusters, ServedCluster};
-use redis_cluster_exporter::systemd::SystemdNotifier;
+use rce_daemon::http::{Clusters, ServedCluster};
+use rce_daemon::systemd::SystemdNotifier;
 use tokio::sync::watch;
 use tokio::time::sleep;
 

@@ -1,11 +1,11 @@
 //! Something else than the expected node replies at a seed: the only finding says what, and does not page.
 
-use redis_cluster_exporter::config::{Sources, load};
-use redis_cluster_exporter::history::History;
-use redis_cluster_exporter::model::address::{Address, Target};
-use redis_cluster_exporter::model::errors::QueryError;
-use redis_cluster_exporter::model::reply::Reply;
-use redis_cluster_exporter::poll::{Poller, PollerContext};
+use rce_analysis::history::History;
+use rce_cluster::model::address::{Address, Target};
+use rce_cluster::model::errors::QueryError;
+use rce_cluster::model::reply::Reply;
+use rce_polling::config::{Sources, load};
+use rce_polling::poll::{Poller, PollerContext};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 

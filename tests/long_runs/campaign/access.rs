@@ -1,7 +1,7 @@
 //! The minimal ACL for a real server: it accepts the generated line, allows every command of the exporter, and denies
 //! everything else.
 
-use redis_cluster_exporter::generated::{ACL_SERVERS, acl_line};
+use rce_output::generators::{ACL_SERVERS, acl_line};
 
 use crate::common::exporter::Exporter;
 use crate::common::real_servers::{Cluster, available, cli, server};

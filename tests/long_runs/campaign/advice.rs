@@ -29,8 +29,8 @@ use std::collections::BTreeSet;
 use std::panic::catch_unwind;
 use std::sync::Mutex;
 
-use redis_cluster_exporter::advice::{AT_THE_END, PROCEDURES_PAGE};
-use redis_cluster_exporter::checks::CHECKS;
+use rce_diagnosis::advice::{AT_THE_END, PROCEDURES_PAGE};
+use rce_diagnosis::checks::CHECKS;
 
 use super::planned_operations::is_full_run;
 use crate::common::real_servers::{THREAD_PROGRAMS, available, server, skip_named};

@@ -1,7 +1,7 @@
 //! Atomic slot migrations on servers that have them, once with all rights and once with the recommended ones.
 
-use redis_cluster_exporter::model::finding::Finding;
-use redis_cluster_exporter::system_clock::now;
+use rce_cluster::model::finding::Finding;
+use rce_polling::system_clock::now;
 
 use super::access::add_monitor;
 use super::measurement::{Measurement, Subject, evidence};

@@ -3,11 +3,11 @@
 use std::net::TcpStream;
 use std::time::Duration;
 
-use redis_cluster_exporter::history::History;
-use redis_cluster_exporter::model::forecast::Resource;
-use redis_cluster_exporter::poll::{Poller, PollerContext, analysis_settings};
-use redis_cluster_exporter::poll_result::{Snapshots, analyze_snapshots};
-use redis_cluster_exporter::system_clock::now;
+use rce_analysis::history::History;
+use rce_analysis::poll_result::{Snapshots, analyze_snapshots};
+use rce_polling::poll::{Poller, PollerContext, analysis_settings};
+use rce_polling::system_clock::now;
+use rce_trackers::forecasts::Resource;
 
 use super::results::Results;
 use super::watched_clusters::load_config;

@@ -6,10 +6,10 @@ use std::fmt::Debug;
 use std::thread::sleep;
 use std::time::Duration;
 
-use redis_cluster_exporter::checks::{CHECKS, Check};
-use redis_cluster_exporter::model::finding::{EvidenceValue, Finding, Severity};
-use redis_cluster_exporter::model::time::MonotonicTime;
-use redis_cluster_exporter::system_clock::now;
+use rce_cluster::model::finding::{EvidenceValue, Finding, Severity};
+use rce_cluster::model::time::MonotonicTime;
+use rce_diagnosis::checks::{CHECKS, Check};
+use rce_polling::system_clock::now;
 
 use super::results::Row;
 use super::watched_clusters::{

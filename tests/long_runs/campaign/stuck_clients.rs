@@ -6,7 +6,7 @@ use std::process::Command;
 use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
 use std::time::Duration;
 
-use redis_cluster_exporter::system_clock::now;
+use rce_polling::system_clock::now;
 
 use super::access::add_monitor;
 use super::measurement::{Subject, evidence};

@@ -7,13 +7,13 @@ use std::thread::{JoinHandle, sleep, spawn};
 use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
-use redis_cluster_exporter::config::{Config, Sources, load};
-use redis_cluster_exporter::history::History;
-use redis_cluster_exporter::model::finding::Finding;
-use redis_cluster_exporter::model::time::MonotonicTime;
-use redis_cluster_exporter::poll::{Poller, PollerContext};
-use redis_cluster_exporter::poll_result::PollResult;
-use redis_cluster_exporter::system_clock::now;
+use rce_analysis::history::History;
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::finding::Finding;
+use rce_cluster::model::time::MonotonicTime;
+use rce_polling::config::{Config, Sources, load};
+use rce_polling::poll::{Poller, PollerContext};
+use rce_polling::system_clock::now;
 use tokio::sync::watch;
 
 use super::measurement::Measurement;

@@ -10,8 +10,8 @@ use std::thread::{sleep, yield_now};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use rand::random_range;
-use redis_cluster_exporter::history::SavedState;
-use redis_cluster_exporter::model::time::{WallClock, WallTime};
+use rce_analysis::history::SavedState;
+use rce_cluster::model::time::{WallClock, WallTime};
 use rustix::process::{Pid, Signal, kill_process};
 
 use crate::common::exporter::CLUSTER;

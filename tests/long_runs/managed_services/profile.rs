@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use redis_cluster_exporter::model::reply::Reply;
-use redis_cluster_exporter::model::service::{SERVICES, Service};
+use rce_cluster::model::reply::Reply;
+use rce_cluster::model::service::{SERVICES, Service};
 
 /// Values by the name of their field; the order does not matter.
 type Texts = BTreeMap<String, String>;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::{JoinHandle, spawn};
 
-use redis_cluster_exporter::model::reply::Reply;
+use rce_cluster::model::reply::Reply;
 
 use super::profile::ShownCluster;
 use crate::common::fake_node::resp::take_request;

@@ -5,9 +5,9 @@ use std::sync::Mutex;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use redis_cluster_exporter::checks::{CHECKS, Check};
-use redis_cluster_exporter::generated::alert_name;
-use redis_cluster_exporter::model::finding::Severity;
+use rce_cluster::model::finding::Severity;
+use rce_diagnosis::checks::{CHECKS, Check};
+use rce_output::generators::alert_name;
 
 use super::chain::{AlertingChain, get};
 use super::receiver::Notice;

@@ -27,5 +27,5 @@ impl Drop for Raise<'_> {
 
 /// Seconds since the epoch.
 pub(crate) fn now() -> f64 {
-    redis_cluster_exporter::system_clock::wall_time().as_seconds()
+    rce_polling::system_clock::wall_time().as_seconds()
 }

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use redis_cluster_exporter::generated::{ACL_SERVERS, acl_line};
+use rce_output::generators::{ACL_SERVERS, acl_line};
 
 use super::{Over, now};
 use crate::campaign::server_state::{ServerState, last_problem};

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use redis_cluster_exporter::model::reply::Reply;
+use rce_cluster::model::reply::Reply;
 
 use super::fault_test::reachable;
 use crate::common::exporter::Exporter;

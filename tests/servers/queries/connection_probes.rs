@@ -4,13 +4,13 @@ use std::sync::Arc;
 use std::sync::mpsc::{Receiver, channel};
 use std::time::Duration;
 
-use redis_cluster_exporter::config::{self, Credentials, PasswordProgram, Poll, Secret};
-use redis_cluster_exporter::exporter_metrics::ClusterCounters;
-use redis_cluster_exporter::history::History;
-use redis_cluster_exporter::model::errors::ErrorCause;
-use redis_cluster_exporter::model::new_connections::ConnectionProbe;
-use redis_cluster_exporter::model::node_snapshot::NodeSnapshot;
-use redis_cluster_exporter::poll::{Poller, PollerContext};
+use rce_analysis::history::History;
+use rce_cluster::model::errors::ErrorCause;
+use rce_cluster::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::node_snapshot::new_connections::ConnectionProbe;
+use rce_polling::config::{self, Credentials, PasswordProgram, Poll, Secret};
+use rce_polling::exporter_metrics::ClusterCounters;
+use rce_polling::poll::{Poller, PollerContext};
 use tokio::runtime::Runtime;
 
 use crate::common::fake_cluster::Served;
@@ -47,7 +47,7 @@ impl Watched {
         let counters = Arc::clone(&context.counters);
         runtime.spawn(async move {
             let mut poller = Poller::new(&Arc::new(cluster), settings, History::default(), context);
-            let publish = move |result: redis_cluster_exporter::poll_result::PollResult| {
+            let publish = move |result: rce_analysis::poll_result::PollResult| {
                 let mut own = result.view.members.iter().filter_map(|member| member.snapshot.clone());
                 if let Some(snapshot) = own.find(|snapshot| snapshot.target == target) {
                     drop(sender.send(snapshot));

@@ -5,13 +5,13 @@ use std::time::Duration;
 use crate::common::dns_server::{Answer, DnsServer};
 use crate::common::fake_node::{FakeNode, Fault};
 use crate::common::node_client::{TestClient, cluster, kind, with_password_file};
-use redis_cluster_exporter::checks::CheckSettings;
-use redis_cluster_exporter::commands::{COMMANDS, CommandId, Frequency, QUERIED_SETTINGS, Replies};
-use redis_cluster_exporter::config::Cluster;
-use redis_cluster_exporter::model::address::{Address, Target};
-use redis_cluster_exporter::model::errors::QueryError;
-use redis_cluster_exporter::model::reply::Reply;
-use redis_cluster_exporter::system_clock;
+use rce_cluster::commands::{COMMANDS, CommandId, Frequency, QUERIED_SETTINGS, Replies};
+use rce_cluster::model::address::{Address, Target};
+use rce_cluster::model::errors::QueryError;
+use rce_cluster::model::reply::Reply;
+use rce_diagnosis::checks::CheckSettings;
+use rce_polling::config::Cluster;
+use rce_polling::system_clock;
 
 fn reply(replies: &Replies, command_id: CommandId) -> &Reply {
     &replies.reply_to(command_id).unwrap_or_else(|| panic!("no answer to {command_id:?}")).reply

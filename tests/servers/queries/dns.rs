@@ -3,9 +3,9 @@
 use std::net::{IpAddr, Ipv4Addr};
 
 use crate::common::dns_server::{Answer, DnsServer};
-use redis_cluster_exporter::dns::Resolver;
-use redis_cluster_exporter::model::address::Address;
-use redis_cluster_exporter::model::errors::QueryError;
+use rce_cluster::model::address::Address;
+use rce_cluster::model::errors::QueryError;
+use rce_polling::dns::Resolver;
 
 /// The addresses of a host, or the text of the error.
 async fn resolve(resolver: &Resolver, host: &str) -> Result<Vec<String>, String> {

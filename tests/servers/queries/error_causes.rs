@@ -5,15 +5,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use redis_cluster_exporter::capture::{self, Anonymiser};
-use redis_cluster_exporter::commands::{ClassifiedReplies, Replies};
-use redis_cluster_exporter::config::{self, Credentials, Secret, Tls};
-use redis_cluster_exporter::history::History;
-use redis_cluster_exporter::model::errors::{ErrorCause, QueryError};
-use redis_cluster_exporter::model::reply::Reply;
-use redis_cluster_exporter::poll_result::{
+use rce_analysis::history::History;
+use rce_analysis::poll_result::{
     AnalysisSettings, Snapshots, analyze_snapshots, parse_all_nodes_with_causes,
 };
+use rce_cluster::commands::{ClassifiedReplies, Replies};
+use rce_cluster::model::errors::{ErrorCause, QueryError};
+use rce_cluster::model::reply::Reply;
+use rce_polling::capture::{self, Anonymiser};
+use rce_polling::config::{self, Credentials, Secret, Tls};
 use tokio::net::TcpStream;
 
 use crate::common::authority::Authority;

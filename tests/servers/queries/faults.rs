@@ -4,9 +4,9 @@ use std::time::{Duration, Instant};
 
 use crate::common::fake_node::{FakeNode, Fault};
 use crate::common::node_client::{TIMEOUT, TestClient, cluster, kind};
-use redis_cluster_exporter::commands::CommandId;
-use redis_cluster_exporter::model::errors::QueryError;
-use redis_cluster_exporter::model::reply::Reply;
+use rce_cluster::commands::CommandId;
+use rce_cluster::model::errors::QueryError;
+use rce_cluster::model::reply::Reply;
 
 #[tokio::test]
 async fn classifies_each_fault_before_the_deadline() {

@@ -3,11 +3,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use redis_cluster_exporter::config::{self, Poll};
-use redis_cluster_exporter::history::History;
-use redis_cluster_exporter::model::address::{Address, Target};
-use redis_cluster_exporter::poll::{Poller, PollerContext};
-use redis_cluster_exporter::status::check_report::render_json;
+use rce_analysis::history::History;
+use rce_cluster::model::address::{Address, Target};
+use rce_output::status::check_report::render_json;
+use rce_polling::config::{self, Poll};
+use rce_polling::poll::{Poller, PollerContext};
 
 use crate::common::dns_server::{Answer, DnsServer};
 use crate::common::fake_cluster::answers;

@@ -6,9 +6,9 @@ use crate::common::fake_cluster::answers;
 use crate::common::fake_node::FakeNode;
 use crate::common::node_client::{TestClient, cluster};
 use crate::common::simulated_cluster::{Cluster, Server};
-use redis_cluster_exporter::commands::CommandId;
-use redis_cluster_exporter::model::reply::Reply;
-use redis_cluster_exporter::parse::{ParseCache, parse_replies};
+use rce_cluster::commands::CommandId;
+use rce_cluster::model::reply::Reply;
+use rce_cluster::parse::{ParseCache, parse_replies};
 
 #[tokio::test]
 async fn reads_replies_of_a_cluster_with_thousands_of_nodes() {

@@ -6,11 +6,12 @@ use std::time::Duration;
 
 use crate::common::fake_node::FakeNode;
 use crate::common::node_client::{TestClient, cluster, kind};
-use redis_cluster_exporter::config::{self, Cluster, Credentials, PasswordProgram, Sources};
-use redis_cluster_exporter::model::errors::{ErrorCause, QueryError};
-use redis_cluster_exporter::poll_result::AnalysisSettings;
-use redis_cluster_exporter::query::NodeClient;
-use redis_cluster_exporter::run::{capture::capture, check::check_captures};
+use rce_analysis::poll_result::AnalysisSettings;
+use rce_cluster::model::errors::{ErrorCause, QueryError};
+use rce_daemon::run::capture::capture;
+use rce_daemon::run::check::check_captures;
+use rce_polling::config::{self, Cluster, Credentials, PasswordProgram, Sources};
+use rce_polling::query::NodeClient;
 use tempfile::TempDir;
 
 /// Long enough for a program on a busy machine.
@@ -159,7 +160,7 @@ async fn capture_of_a_poll_keeps_the_cause_of_a_slow_program() {
         let result = check_captures(&AnalysisSettings::default(), &[dir.path().into()]).unwrap().unwrap();
 
         let [seed] = &result.view.failed_seeds[..] else { panic!("{:?}", result.view.failed_seeds) };
-        assert!(seed.error.is_missing_reply(), "{}", seed.error);
+        assert!(seed.cause.is_missing_reply(), "{}", seed.error);
         assert_eq!(seed.cause, ErrorCause::Other);
     }
 }

@@ -9,15 +9,15 @@ use std::time::Duration;
 use crate::common::fake_cluster::Served;
 use crate::common::fake_node::Fault;
 use crate::common::simulated_cluster::Cluster;
-use redis_cluster_exporter::commands::{CommandId, Replies};
-use redis_cluster_exporter::config::{self, Credentials, Secret};
-use redis_cluster_exporter::history::History;
-use redis_cluster_exporter::model::address::{Address, Target};
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
-use redis_cluster_exporter::model::cluster_view::Member;
-use redis_cluster_exporter::model::errors::QueryError;
-use redis_cluster_exporter::poll::{Poller, PollerContext};
-use redis_cluster_exporter::poll_result::PollResult;
+use rce_analysis::history::History;
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::commands::{CommandId, Replies};
+use rce_cluster::model::address::{Address, Target};
+use rce_cluster::model::cluster_nodes::FailureFlag;
+use rce_cluster::model::cluster_view::Member;
+use rce_cluster::model::errors::QueryError;
+use rce_polling::config::{self, Credentials, Secret};
+use rce_polling::poll::{Poller, PollerContext};
 use tokio::runtime::{Builder, Runtime};
 
 /// Number of primaries, each with a replica: just too many nodes to query all node tables in every poll.

@@ -4,12 +4,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::common::simulated_servers::{Deviation, Fleet, RequestCounts, Shape};
-use redis_cluster_exporter::config::{Cluster, Poll};
-use redis_cluster_exporter::history::History;
-use redis_cluster_exporter::model::address::{Address, Target};
-use redis_cluster_exporter::model::finding::CheckState;
-use redis_cluster_exporter::poll::{Poller, PollerContext};
-use redis_cluster_exporter::poll_result::PollResult;
+use rce_analysis::history::History;
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::address::{Address, Target};
+use rce_cluster::model::finding::CheckState;
+use rce_polling::config::{Cluster, Poll};
+use rce_polling::poll::{Poller, PollerContext};
 
 const CLUSTERS: Shape = Shape { clusters: 2, primaries: 5, replicas: 1 };
 

@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use redis_cluster_exporter::generated::{ACL_SERVERS, acl_line};
+use rce_output::generators::{ACL_SERVERS, acl_line};
 use serde_json::{Value, json};
 
 use crate::common::exporter::Exporter;

@@ -12,9 +12,9 @@ use crate::common::real_servers::{Cluster, available, await_that, free_port, ser
 use crate::common::real_servers::{id, set};
 use crate::common::scenario::analyze;
 use crate::common::simulated_cluster;
-use redis_cluster_exporter::model::address::Address;
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
-use redis_cluster_exporter::status::{ClusterStatus, render_cluster_page, render_start_page};
+use rce_cluster::model::address::Address;
+use rce_cluster::model::cluster_nodes::FailureFlag;
+use rce_output::status::{ClusterStatus, render_cluster_page, render_start_page};
 
 /// Width and height of the window.
 const DESKTOP: (u32, u32) = (1200, 900);

@@ -1,6 +1,6 @@
 //! The monitoring users of docs/reference/kubernetes.md: they have the generated rules, and work on a restarted server.
 
-use redis_cluster_exporter::generated::{ACL_SERVERS, acl_line};
+use rce_output::generators::{ACL_SERVERS, acl_line};
 use serde_json::Value as Json;
 
 use super::denied_settings::check;

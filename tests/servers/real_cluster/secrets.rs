@@ -8,7 +8,7 @@ use std::process::Command;
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
-use redis_cluster_exporter::config::{self, Sources, web_config};
+use rce_polling::config::{self, Sources, web_config};
 
 use crate::common::authority::Authority;
 use crate::common::exporter::{CLUSTER, Exporter, Response};

@@ -10,8 +10,8 @@ mod settings;
 use std::fs;
 use std::path::Path;
 
-use redis_cluster_exporter::history::SavedState;
-use redis_cluster_exporter::model::time::WallClock;
+use rce_analysis::history::SavedState;
+use rce_cluster::model::time::WallClock;
 
 use crate::common::exporter::Exporter;
 use crate::common::simulated_servers::{Fleet, Shape};

@@ -5,7 +5,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
 use std::process::Command;
 
-use redis_cluster_exporter::config::{Sources, load};
+use rce_polling::config::{Sources, load};
 
 use super::{assert_complete, simulate_cluster};
 use crate::common::exporter::Exporter;

@@ -5,7 +5,6 @@ use super::{Measure, MovePlan};
 
 impl Measure {
     /// Returns the advice on how to have this measure reported per slot.
-    #[doc(hidden)]
     pub fn how_to_measure(self) -> &'static str {
         match self {
             Self::Memory => {
@@ -26,7 +25,6 @@ impl Measure {
 
 impl MovePlan {
     /// The measure of the goal, if it was not measured per slot.
-    #[doc(hidden)]
     pub fn assumed_goal(&self) -> Option<Measure> {
         Some(self.goal.measure()).filter(|measure| self.unmeasured.contains(measure))
     }

@@ -44,7 +44,6 @@ pub struct SlotStatistics {
     /// The second reading.
     pub last: BTreeMap<Target, Vec<SlotStat>>,
     /// Readings between the two, at equal distances. These readings distinguish steady work from a single stall.
-    #[doc(hidden)]
     pub between: Vec<BTreeMap<Target, Vec<SlotStat>>>,
 }
 

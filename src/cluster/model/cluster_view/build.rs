@@ -131,7 +131,6 @@ fn fill_view(
 
 impl ClusterView {
     /// Creates a view that has only the members, for example those in a state file. The next poll queries their addresses.
-    #[doc(hidden)]
     pub fn from_members(members: Vec<Member>, polled_at: MonotonicTime) -> Self {
         let mut view = Self { members, ..Self::empty(polled_at) };
         view.index_members();

@@ -65,7 +65,6 @@ impl ClusterView {
     }
 
     /// The host name that an owner announces.
-    #[doc(hidden)]
     pub fn hostname_of<'a>(&'a self, owner: &'a Member) -> Option<&'a Arc<str>> {
         self.reference_row(owner.id).or(owner.own_row())?.hostname.as_ref()
     }

@@ -10,13 +10,11 @@ use crate::model::cluster_nodes::Role;
 
 impl Member {
     /// Number of the node's keys, without those that are known to be from another shard.
-    #[doc(hidden)]
     pub fn count_shard_keys(&self) -> Option<u64> {
         Some(self.keys()?.saturating_sub(self.foreign_keys.as_ref().map_or(0, |foreign| foreign.count)))
     }
 
     /// Whether the node has come from another shard, and has never copied the keys of its present shard.
-    #[doc(hidden)]
     pub fn has_foreign_keys(&self) -> bool {
         self.foreign_keys.is_some()
     }

@@ -47,7 +47,6 @@ impl Member {
 
 impl ClusterView {
     /// Lists the addresses at which the next poll queries the nodes.
-    #[doc(hidden)]
     pub fn known_addresses(&self) -> Vec<&Target> {
         let mut targets = Vec::new();
         for member in &self.members {

@@ -44,13 +44,11 @@ pub fn find_pod(host_name: &str) -> Option<Pod<'_>> {
 
 impl Target {
     /// Whether the host is a name in the DNS of Kubernetes.
-    #[doc(hidden)]
     pub fn is_service(&self) -> bool {
         self.host().is_some_and(|host| host.split('.').skip(2).any(|part| part == "svc"))
     }
 
     /// The IP address of the target; `None` for a host name or a socket.
-    #[doc(hidden)]
     pub fn ip(&self) -> Option<IpAddr> {
         self.host()?.parse().ok()
     }
@@ -58,13 +56,11 @@ impl Target {
 
 impl Member {
     /// The IP address at which the exporter connects; `None` for a host name or a socket.
-    #[doc(hidden)]
     pub fn ip(&self) -> Option<IpAddr> {
         self.replies_at()?.ip()
     }
 
     /// Where the member replies, if that is not the address in its label. After a restart, a node can list its former address.
-    #[doc(hidden)]
     pub fn find_new_address(&self) -> Option<&Target> {
         self.replies_at().filter(|target| self.target.as_ref().is_some_and(|own| own != *target))
     }
@@ -72,32 +68,27 @@ impl Member {
 
 impl ClusterView {
     /// The short name of the pod or host of a node, if one is known.
-    #[doc(hidden)]
     pub fn host_name(&self, member: &Member) -> Option<&str> {
         self.host_names.get(&member.id)?.shown.as_deref()
     }
 
     /// The pod of a node, if its name shows one.
-    #[doc(hidden)]
     pub fn pod_of(&self, member: &Member) -> Option<Pod<'_>> {
         self.pod_of_server(member.id)
     }
 
     /// The pod of the server with this id, which need not be a member.
-    #[doc(hidden)]
     pub fn pod_of_server(&self, id: NodeId) -> Option<Pod<'_>> {
         find_pod(&self.host_names.get(&id)?.full)
     }
 
     /// The servers that are in no cluster and claim no slots. Only servers that were reached at an IP address count, because the name
     /// of a Service can lead to any pod.
-    #[doc(hidden)]
     pub fn list_empty_servers(&self) -> impl Iterator<Item = &NonMember> {
         self.non_members.iter().filter(|server| server.is_alone && server.target.ip().is_some())
     }
 
     /// Whether the nodes run in Kubernetes, by their names or by the seed.
-    #[doc(hidden)]
     pub fn has_pods(&self) -> bool {
         let seed = self.operator.named_seed.as_ref();
         !self.facts.has_provider()
@@ -106,7 +97,6 @@ impl ClusterView {
     }
 
     /// Adds host names from `names` for the members that have none yet. That is needed because DNS has no name for a pod that is gone.
-    #[doc(hidden)]
     pub fn add_known_names(&mut self, names: &BTreeMap<NodeId, HostName>) {
         for member in &self.members {
             let Some(name) = names.get(&member.id) else { continue };
@@ -130,7 +120,6 @@ impl ClusterView {
 
     /// Adds the name of its pod or host to the first mention of each node in a text. If a remark in parentheses follows, the name
     /// goes into it: `10.0.0.1:6379 (redis-0, epoch 7)`.
-    #[doc(hidden)]
     pub fn add_host_names(&self, text: &str) -> String {
         let mut named = String::new();
         let mut done = Vec::new();
@@ -163,7 +152,6 @@ impl ClusterView {
 
     /// Writes the remark that follows the label of a node in `text`, such as `redis-0, replies at 10.0.0.9:6379`. The new address is
     /// left out if `text` already contains it.
-    #[doc(hidden)]
     pub fn write_remark(&self, member: &Member, text: &str) -> Option<String> {
         let address =
             member.find_new_address().map(Target::to_string).filter(|address| !text.contains(address));

@@ -37,18 +37,15 @@ pub struct Member {
     #[serde(skip)]
     pub announced_address_error: Option<QueryError>,
     /// The cause of `announced_address_error`.
-    #[doc(hidden)]
     #[serde(skip)]
     pub announced_address_cause: Option<ErrorCause>,
     /// The replies of another server with the same id, which runs with a copy of this node's `nodes.conf`.
     #[serde(skip)]
     pub duplicate: Option<Arc<NodeSnapshot>>,
     /// Where the exporter connected before the node tables lost its address.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub former_address: Option<FormerAddress>,
     /// The keys that the node still holds from another shard.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub foreign_keys: Option<Box<ForeignKeys>>,
     /// Id of another node that replied at this member's address, or at its former one.
@@ -103,13 +100,11 @@ impl Member {
         self.snapshot.as_ref()?.query_result.as_ref().err()
     }
 
-    #[doc(hidden)]
     pub fn error_cause(&self) -> Option<ErrorCause> {
         self.snapshot.as_ref()?.error_cause
     }
 
     /// Whether the query failed because no connection was made.
-    #[doc(hidden)]
     pub fn has_connect_failure(&self) -> bool {
         matches!(self.query_error(), Some(QueryError::Connect(_) | QueryError::Resolve { .. }))
             || self.error_cause() == Some(ErrorCause::ConnectTimeout)
@@ -137,13 +132,11 @@ impl Member {
     }
 
     /// Whether the member's node table has probably changed since it was read.
-    #[doc(hidden)]
     pub fn has_outdated_table(&self) -> bool {
         self.snapshot.as_ref().is_some_and(|snapshot| snapshot.is_table_outdated)
     }
 
     /// The time of the last pong from each peer that the node flags or has no link to, ascending by id.
-    #[doc(hidden)]
     pub fn last_pongs(&self) -> &[(NodeId, WallTime)] {
         let shared = self.snapshot.as_ref().and_then(|snapshot| snapshot.shared_pongs.as_deref());
         self.cluster_nodes().map_or(&[], |reply| shared.unwrap_or(&reply.last_pongs))
@@ -201,37 +194,31 @@ impl Member {
 
     /// A `repl-diskless-sync-delay` of at least this many seconds counts as a hold, which keeps replicas from copying the node. That
     /// is so even if a person has set the value. A shorter delay only gathers replicas for one transfer.
-    #[doc(hidden)]
     pub const SHORTEST_HOLD: u64 = 300;
 
     /// The node's `repl-diskless-sync-delay` in seconds; `None` if the delay is too short to count as a hold.
-    #[doc(hidden)]
     pub fn hold_seconds(&self) -> Option<u64> {
         self.setting("repl-diskless-sync-delay")?.parse().ok().filter(|delay| *delay >= Self::SHORTEST_HOLD)
     }
 
     /// Whether the node holds back full syncs with a long `repl-diskless-sync-delay`.
-    #[doc(hidden)]
     pub fn has_hold(&self) -> bool {
         self.hold_seconds().is_some()
     }
 
     /// Whether one of the node's replicas waits for a full sync that has not begun.
-    #[doc(hidden)]
     pub fn has_replica_waiting_for_sync(&self) -> bool {
         self.snapshot.as_deref().is_some_and(NodeSnapshot::has_replica_waiting_for_sync)
     }
 
     /// The address at which a replica connects to its primary (INFO `master_host` and `master_port`). The replica can keep using it
     /// after the node tables have lost or changed the address of that primary.
-    #[doc(hidden)]
     pub fn called_address(&self) -> Option<Address> {
         let info = self.info()?;
         Some(Address::new(info.text("master_host")?, info.text("master_port")?.parse().ok()?))
     }
 
     /// Whether the node reports that it has taken over the replication history of another primary.
-    #[doc(hidden)]
     pub fn was_promoted(&self) -> bool {
         self.is_primary() && self.replication().is_some_and(|replication| replication.second_offset.is_some())
     }
@@ -254,19 +241,16 @@ impl Member {
     }
 
     /// Whether the node reports that its last RDB save or AOF write has failed.
-    #[doc(hidden)]
     pub fn has_failed_to_save(&self) -> bool {
         self.snapshot.as_deref().is_some_and(NodeSnapshot::has_failed_to_save)
     }
 
     /// Whether the node reports that it writes an AOF.
-    #[doc(hidden)]
     pub fn has_aof(&self) -> bool {
         self.info().and_then(|info| info.text("aof_enabled")) == Some("1")
     }
 
     /// The node's successful calls of these commands since it was started, by the last reading of `INFO commandstats`; 0 without one.
-    #[doc(hidden)]
     pub fn count_calls(&self, names: &[&str]) -> u64 {
         let all = self.snapshot.as_ref().and_then(|snapshot| snapshot.command_counts.as_ref());
         let calls = names.iter().filter_map(|name| Some(all?.find(name)?.count_successes()));
@@ -274,7 +258,6 @@ impl Member {
     }
 
     /// The slots that have no owner in the member's node table, or an owner with the flag FAIL. Empty if the member reported no table.
-    #[doc(hidden)]
     pub fn find_slots_without_live_owner(&self) -> SlotSet {
         let Some(own) = self.cluster_nodes() else { return SlotSet::new() };
         let live = own.table.rows.iter().filter(|row| row.failure_flag != FailureFlag::Fail);
@@ -284,32 +267,27 @@ impl Member {
 
     /// Whether the member's address is known, and no other server replies there. Only then can the node be started again at that
     /// address.
-    #[doc(hidden)]
     pub fn has_its_address(&self) -> bool {
         self.target.is_some() && self.replaced_by.is_none()
     }
 
     /// Whether the server has this feature; `None` if it has reported no version.
-    #[doc(hidden)]
     pub fn has_feature(&self, feature: Feature) -> Option<bool> {
         feature.is_in(self.info()?)
     }
 
     /// The version of the server; `None` if it has not reported one.
-    #[doc(hidden)]
     pub fn server_version(&self) -> Option<ServerVersion> {
         self.snapshot.as_ref()?.server_version()?.parse().ok()
     }
 
     /// Whether the node runs a script that blocks all other commands.
-    #[doc(hidden)]
     pub fn is_busy(&self) -> bool {
         matches!(self.query_error(), Some(QueryError::Busy(_)))
     }
 
     /// Returns `FUNCTION` if the blocked node needs `FUNCTION KILL`, and otherwise `SCRIPT` for `SCRIPT KILL`. The server names the
     /// right command in its `BUSY` error.
-    #[doc(hidden)]
     pub fn find_script_kind(&self) -> &'static str {
         match self.query_error() {
             Some(QueryError::Busy(text)) if text.contains("FUNCTION KILL") => "FUNCTION",
@@ -340,7 +318,6 @@ impl Member {
 
     /// Number of the node's function libraries. `None` if it does not report them (before Redis 7.0), or may not have all of them
     /// yet: they are part of the dataset that it loads, or copies from its primary.
-    #[doc(hidden)]
     pub fn count_function_libraries(&self) -> Option<u64> {
         let has_dataset = !self.is_loading() && (self.is_primary() || self.is_link_up());
         if !has_dataset {

@@ -56,13 +56,10 @@ pub struct NonMember {
     /// Whether the node has the address of a configured seed.
     pub is_seed: bool,
     /// The slots that the node claims.
-    #[doc(hidden)]
     pub slots: SlotSet,
     /// The number of `CLUSTERDOWN` errors that the node has returned since its start.
-    #[doc(hidden)]
     pub refused_requests: u64,
     /// Whether the node reports that its last RDB save or AOF write has failed.
-    #[doc(hidden)]
     pub has_failed_to_save: bool,
 }
 

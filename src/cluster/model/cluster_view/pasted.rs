@@ -9,7 +9,6 @@ use crate::model::slots::SlotSet;
 
 impl ClusterView {
     /// Whether a member counts as running: it replies; or, in pasted text, its peers report it as healthy.
-    #[doc(hidden)]
     pub fn is_running(&self, member: &Member) -> bool {
         member.is_up() || (self.is_pasted && self.is_reported_healthy(member))
     }

@@ -53,7 +53,6 @@ impl PeerContact {
 
 impl Member {
     /// Whether the node reports a pong or its own start in the future, which shows that its clock was set back.
-    #[doc(hidden)]
     pub fn has_clock_set_back(&self) -> bool {
         let uptime = self.info().and_then(|info| info.text("uptime_in_seconds"));
         uptime.is_some_and(|uptime| uptime.starts_with('-'))
@@ -79,7 +78,6 @@ impl Member {
 impl ClusterView {
     /// Counts the peers that get replies from a member, and those that do not. Node tables that are 30 seconds old or older are
     /// ignored; a large cluster has such tables.
-    #[doc(hidden)]
     pub fn find_peer_contact(&self, member: &Member) -> PeerContact {
         let mut contact = PeerContact::default();
         for (peer, row) in self.peer_rows(member.id) {
@@ -93,7 +91,6 @@ impl ClusterView {
 
     /// Lists the peers from which a member awaits an overdue pong, although it does not flag them. Each peer comes with the age of the
     /// unanswered ping in seconds, at the time when the node table was read.
-    #[doc(hidden)]
     pub fn list_late_pings<'a>(&'a self, member: &'a Member) -> impl Iterator<Item = (&'a Member, f64)> {
         member.doubtful_links().iter().filter_map(move |link| {
             let seconds = measure_age(self, member, link.unanswered_ping?)?;

@@ -64,13 +64,11 @@ impl ClusterView {
     }
 
     /// The row about a member in a node table. `table` is an index into `node_tables`, and `member` an index into `members`.
-    #[doc(hidden)]
     pub fn find_row(&self, table: usize, member: usize) -> Option<&NodeRow> {
         self.find_row_at(*self.rows.0.get(member * self.node_tables.len() + table)?)
     }
 
     /// Lists each distinct node table with its row about the node `id`; the row is `None` if the table lacks that node.
-    #[doc(hidden)]
     pub fn list_rows(&self, id: NodeId) -> impl Iterator<Item = (&ReportedTable, Option<&NodeRow>)> {
         let member = self.index_of(id);
         self.node_tables.iter().enumerate().map(move |(number, reported)| {

@@ -144,20 +144,17 @@ impl ServiceSigns {
 }
 
 impl ClusterView {
-    #[doc(hidden)]
     pub fn find_signs(&self, member: &Member) -> ServiceSigns {
         self.index_of(member.id).and_then(|index| self.signs.get(index)).copied().unwrap_or_default()
     }
 
     /// Whether the host of a node refuses the connection, or another server has its address.
-    #[doc(hidden)]
     pub fn is_stopped(&self, member: &Member) -> bool {
         !self.is_running(member)
             && (member.error_cause() == Some(ErrorCause::ConnectionRefused) || !member.has_its_address())
     }
 
     /// Whether the poll cannot show if clients are served: no node replies, and no host shows that its server has ended.
-    #[doc(hidden)]
     pub fn is_blind(&self) -> bool {
         self.signs.iter().all(|signs| signs.is_silent && !signs.has_ended) && !self.signs.is_empty()
     }

@@ -25,7 +25,6 @@ impl ClusterView {
     /// Lists the shards that a freshly started exporter would name differently, as pairs of the current name and the other name, its
     /// *alias*. That happens if no node of a shard replies: the new exporter cannot query the shard id, and does not know to which
     /// shard a replaced primary has belonged.
-    #[doc(hidden)]
     pub fn list_shard_aliases(&self) -> Vec<(&str, String)> {
         let mut aliases = Vec::new();
         if self.members.iter().all(Member::is_up) {

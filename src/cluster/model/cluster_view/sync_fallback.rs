@@ -12,7 +12,6 @@ const MIN_UNACKNOWLEDGED_SECONDS: u64 = 3;
 
 impl ClusterView {
     /// Whether the link of a replica has been up for some seconds without any acknowledgement.
-    #[doc(hidden)]
     pub fn has_never_acknowledged(&self, replica: &Member) -> bool {
         self.measure_unacknowledged_seconds(replica)
             .is_some_and(|seconds| seconds >= MIN_UNACKNOWLEDGED_SECONDS)

@@ -233,7 +233,6 @@ impl From<QueryError> for ClassifiedError {
 }
 
 impl QueryError {
-    #[doc(hidden)]
     pub fn with_cause(self, cause: ErrorCause) -> ClassifiedError {
         ClassifiedError { error: self, cause }
     }

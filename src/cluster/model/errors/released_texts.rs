@@ -1,44 +1,8 @@
 //! Derives the cause of an error from its text; no other code does that. It is needed for errors that come without a cause: those in
-//! captures of 0.2.0, 0.3.0 or another recorder, and those that users of the library pass to a public method. The texts here are those
-//! of these versions, and must not follow changes of the messages. The exporter's own queries always have a cause.
+//! captures of 0.2.0, 0.3.0 or another recorder. The texts here are those of these versions, and must not follow changes of the messages.
+//! The exporter's own queries always have a cause.
 
 use super::{ErrorCause, QueryError};
-
-impl QueryError {
-    /// Whether the login of the exporter failed: the server replied and rejected its password or its certificate, the
-    /// password could not be read, or its TLS settings do not fit. Other clients are not affected.
-    pub fn is_login_failure(&self) -> bool {
-        read_cause(self).is_login_failure()
-    }
-
-    /// Whether the exporter cannot use its TLS files, or does not trust the server's certificate. An expired certificate does not
-    /// count, because no client accepts it.
-    pub fn is_tls_setup_failure(&self) -> bool {
-        read_cause(self).is_tls_setup_failure()
-    }
-
-    /// Describes the server at an address if the exporter has reached the wrong kind of server or port, such as a Sentinel or a TLS
-    /// port; `None` for other errors.
-    pub fn describe_wrong_server(&self) -> Option<&'static str> {
-        read_cause(self).describe_wrong_server()
-    }
-
-    /// Whether the server rejected the connection because all of its connections are in use (`maxclients`).
-    pub fn is_connection_limit(&self) -> bool {
-        read_cause(self) == ErrorCause::ConnectionLimit
-    }
-
-    /// Whether the server accepted the connection and did not reply before the timeout.
-    pub fn is_missing_reply(&self) -> bool {
-        read_cause(self).is_missing_reply()
-    }
-
-    /// Suggests what to change in the exporter's configuration if this error ends the first attempt to reach a seed.
-    /// `None` if the error text is enough, or the problem is on the server.
-    pub fn advice(&self) -> Option<&'static str> {
-        read_cause(self).advice()
-    }
-}
 
 /// Returns the cause that came with an error. Without one, it reads the cause from the text.
 pub fn find_cause(error: &QueryError, known: Option<ErrorCause>) -> ErrorCause {
@@ -143,7 +107,7 @@ mod tests {
             ),
             (QueryError::from_error_reply("LOADING", "Redis is loading the dataset in memory"), None),
         ] {
-            let suggested = error.advice();
+            let suggested = read_cause(&error).advice();
 
             assert_eq!(suggested.is_some(), advice.is_some(), "{error}: {suggested:?}");
             assert!(

@@ -31,7 +31,6 @@ impl EvictionCause {
     }
 
     /// Describes the cause, as the words after "because".
-    #[doc(hidden)]
     pub fn describe_reason(self) -> String {
         match self {
             Self::Buffers { kind, bytes: Some(bytes) } => {

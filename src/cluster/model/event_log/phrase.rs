@@ -36,7 +36,6 @@ impl fmt::Display for Phrase {
 
 impl Event {
     /// Describes the event; `None` for the change of a finding. `cause` is the stall that explains a failover.
-    #[doc(hidden)]
     pub fn to_phrase(&self, cause: Option<&Stall>) -> Option<Phrase> {
         let titled = |title: &str, text| vec![keyword(title), words(": "), Part::Quoted(text)];
         Some(Phrase(match self {
@@ -60,7 +59,6 @@ impl Event {
     }
 
     /// The node or the setting that the event is about; empty for the change of a finding.
-    #[doc(hidden)]
     pub fn topic(&self) -> &str {
         match self {
             Self::TopologyChanged(NodeChange { node, .. })

@@ -6,7 +6,6 @@ use crate::model::cluster_view::ClusterView;
 impl Finding {
     /// Appends whole sentences to the summary. The sentences must not repeat the headline.
     #[must_use]
-    #[doc(hidden)]
     pub fn with_details(mut self, sentences: impl AsRef<str>) -> Self {
         let sentences = sentences.as_ref().trim();
         if !sentences.is_empty() {
@@ -19,20 +18,17 @@ impl Finding {
 
     /// Replaces the headline and the whole summary with this headline.
     #[must_use]
-    #[doc(hidden)]
     pub fn with_headline(self, headline: impl Into<String>) -> Self {
         let headline = headline.into();
         Self { summary: headline.clone(), headline, ..self }
     }
 
     /// The sentences of the summary that follow the headline.
-    #[doc(hidden)]
     pub fn details(&self) -> &str {
         self.summary.strip_prefix(&self.headline).unwrap_or(&self.summary).trim_start()
     }
 
     /// Adds the name of its pod or host to the first mention of each node.
-    #[doc(hidden)]
     pub fn add_host_names(&mut self, view: &ClusterView) {
         let headline = view.add_host_names(&self.headline);
         let mut summary = view.add_host_names(&self.summary);

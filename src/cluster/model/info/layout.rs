@@ -96,7 +96,6 @@ impl InfoLayout {
     }
 
     /// The number of the first line with this key.
-    #[doc(hidden)]
     pub fn find_line(&self, name: &str) -> Option<usize> {
         let line =
             self.lines.find(self.hash_key(name.as_bytes()), |line| self.name_at(*line) == name.as_bytes())?;

@@ -32,7 +32,6 @@ impl NodeSnapshot {
     }
 
     /// The settings that INFO shows, by name.
-    #[doc(hidden)]
     pub fn list_settings_in_info(&self) -> impl Iterator<Item = (&'static str, &str)> {
         SETTINGS_IN_INFO.into_iter().filter_map(|(name, field)| Some((name, self.text(field)?)))
     }
@@ -61,14 +60,12 @@ impl NodeSnapshot {
     }
 
     /// Seconds since the last save. A server that has never saved reports the time of its start.
-    #[doc(hidden)]
     pub fn seconds_since_save(&self, exporter_clock: WallClock) -> Option<f64> {
         Some(self.server_time(exporter_clock).seconds_since(self.last_saved_at()?))
     }
 
     /// Whether the server has written an RDB file since its start. Besides `rdb_saves`, a last save more than 2 seconds after the start
     /// proves that. The margin is needed because both times are whole seconds.
-    #[doc(hidden)]
     pub fn has_saved_since_start(&self, exporter_clock: WallClock) -> bool {
         let times = self.seconds_since_save(exporter_clock).zip(self.uptime_seconds());
         self.unsigned("rdb_saves").is_some_and(|saves| saves > 0)
@@ -76,7 +73,6 @@ impl NodeSnapshot {
     }
 
     /// The keys that the server got when it last loaded an RDB file, at its start or in a full sync; Redis 7.0 and later.
-    #[doc(hidden)]
     pub fn count_loaded_keys(&self) -> Option<u64> {
         self.unsigned("rdb_last_load_keys_loaded")
     }

@@ -10,19 +10,16 @@ const LISTENERS: [&str; 4] = ["listener0", "listener1", "listener2", "listener3"
 
 impl NodeSnapshot {
     /// The lines of INFO about the sockets on which the server listens (7.2 and later).
-    #[doc(hidden)]
     pub fn listeners(&self) -> impl Iterator<Item = &str> {
         LISTENERS.iter().map_while(|field| self.text(field))
     }
 
     /// Whether the server reports no resident memory. On Linux the server reads that value from a file, so the value is missing while
     /// the server is out of file descriptors.
-    #[doc(hidden)]
     pub fn lacks_resident_memory(&self) -> bool {
         self.unsigned("used_memory_rss") == Some(0)
     }
 
-    #[doc(hidden)]
     pub fn has_failed_probe(&self) -> bool {
         matches!(self.connection_probe, ConnectionProbe::Failed { .. })
     }

@@ -15,7 +15,6 @@ use crate::model::time::{WallClock, WallTime};
 
 impl NodeSnapshot {
     /// The number of error replies since the server's start, without redirects.
-    #[doc(hidden)]
     pub fn count_errors_without_redirects(&self) -> u64 {
         let redirects = REDIRECTS.iter().filter_map(|code| self.error_counts.get(code));
         redirects.fold(self.unsigned("total_error_replies").unwrap_or(0), u64::saturating_sub)
@@ -27,7 +26,6 @@ impl NodeSnapshot {
     }
 
     /// Whether the node table is from an earlier poll, as most are in a large cluster.
-    #[doc(hidden)]
     pub fn has_old_table(&self) -> bool {
         self.cluster_nodes.as_ref().is_ok_and(|reply| reply.queried_at < self.queried_at)
     }
@@ -48,7 +46,6 @@ impl NodeSnapshot {
     }
 
     /// Whether one of the node's replicas waits for a full sync that has not begun.
-    #[doc(hidden)]
     pub fn has_replica_waiting_for_sync(&self) -> bool {
         let mut replicas = self.replication.iter().flat_map(|replication| &replication.replicas);
         replicas.any(|replica| replica.state == "wait_bgsave")
@@ -61,7 +58,6 @@ impl NodeSnapshot {
     }
 
     /// The run id in a form that trackers can keep without copying it.
-    #[doc(hidden)]
     pub fn shared_run_id(&self) -> Option<&Arc<str>> {
         self.info.as_ref().ok()?.run_id.as_ref()
     }
@@ -72,14 +68,12 @@ impl NodeSnapshot {
     }
 
     /// Commands that the server has run since its start or its last `CONFIG RESETSTAT` (INFO `total_commands_processed`).
-    #[doc(hidden)]
     pub fn count_commands(&self) -> Option<u64> {
         self.info.as_ref().ok()?.commands
     }
 
     /// Saves memory by dropping the values of `command_stats` and keeping only its keys. The exporter reads the numbers from
     /// `command_counts`, which needs a quarter of the memory.
-    #[doc(hidden)]
     pub fn drop_command_texts(&mut self) {
         let is_new = self.command_stats_at == Some(self.queried_at);
         // If the reply to INFO has the section commandstats, its lines are shared and stay as they are.
@@ -90,7 +84,6 @@ impl NodeSnapshot {
 
     /// Moves the pong times of the node table into `shared_pongs`, so that the polls that reuse the table share them. In a partition
     /// of 1000 nodes, each copy of these times takes 16 MB.
-    #[doc(hidden)]
     pub fn share_pongs(&mut self) {
         if let Some(reply) = self.cluster_nodes.as_mut().ok().filter(|reply| !reply.last_pongs.is_empty()) {
             self.shared_pongs = Some(std::mem::take(&mut reply.last_pongs).into());
@@ -133,7 +126,6 @@ impl NodeSnapshot {
     }
 
     /// Bytes that the node has received by atomic migrations. Redis counts them with those of replication.
-    #[doc(hidden)]
     pub fn count_imported_bytes(&self) -> Option<u64> {
         self.unsigned("total_net_cluster_slot_import_bytes")
             .or_else(|| self.unsigned("total_net_repl_input_bytes"))
@@ -157,7 +149,6 @@ impl NodeSnapshot {
     }
 
     /// The time from the query until the server ran INFO, by its own clock; `None` if it does not report the time.
-    #[doc(hidden)]
     pub fn measure_wait_for_info(&self, clock: Option<ClockOffset>) -> Option<Duration> {
         let reading = self.info_clock_reading()?;
         Some(reading.local_time(clock?).duration_since(reading.sent))
@@ -201,7 +192,6 @@ impl NodeSnapshot {
     }
 
     /// Calls of CLIENT PAUSE; `None` if the server does not count subcommands, as before Redis 7.0.
-    #[doc(hidden)]
     pub fn count_pause_calls(&self) -> Option<u64> {
         let all = self.command_counts.as_ref()?;
         match all.find("client|pause") {
@@ -212,7 +202,6 @@ impl NodeSnapshot {
 
     /// INFO `rdb_changes_since_last_save`, which grows with each write and falls when a save ends. It shows writes better than the
     /// replication offset, which also grows during a pause, and stands still without replicas.
-    #[doc(hidden)]
     pub fn count_changes(&self) -> Option<u64> {
         self.unsigned("rdb_changes_since_last_save")
     }

@@ -55,7 +55,6 @@ impl ReplyDecoder {
     }
 
     /// Creates a decoder for the values of keys. It keeps each text byte for byte, and only `memory_limit` limits the length of a text.
-    #[doc(hidden)]
     pub fn for_values(memory_limit: usize) -> Self {
         Self { reads_values: true, ..Self::new(memory_limit) }
     }

@@ -65,7 +65,6 @@ pub struct Replacement {
 
 impl Replacement {
     /// Formats the replacement as one line: the command with the text as a comment, or only the comment if there is no command.
-    #[doc(hidden)]
     pub fn to_line(&self) -> String {
         match &self.shell_command {
             Some(line) => format!("{line}  # {}", self.text),
@@ -76,7 +75,6 @@ impl Replacement {
 
 impl ServiceFacts {
     /// Whether the servers refuse a recommended command, such as `CONFIG SET maxmemory 1gb` or `--cluster add-node`.
-    #[doc(hidden)]
     pub fn refuses_command(&self, command: &str) -> bool {
         // A service that refuses CLUSTER SETSLOT is assumed to refuse all other changes of the cluster, too, whatever its
         // documentation lists.
@@ -87,7 +85,6 @@ impl ServiceFacts {
 
     /// Whether the service is known to refuse commands, and so has its own ways to do these things. On self-hosted servers, a missing
     /// command was renamed or removed instead.
-    #[doc(hidden)]
     pub fn has_provider(&self) -> bool {
         !self.service.refused_commands.is_empty()
     }
@@ -100,7 +97,6 @@ impl ServiceFacts {
     }
 
     /// What to do instead of a command that the servers refuse. `None` if nothing replaces it.
-    #[doc(hidden)]
     pub fn replace_command(&self, command: &str) -> Option<Replacement> {
         let (_, action) = find_row(command)?;
         let Instruction { text, shell_command } = (action.instruction)(self.service);

@@ -84,7 +84,6 @@ impl<'a> Context<'a> {
     }
 
     /// Adds how the checks are configured.
-    #[doc(hidden)]
     pub fn with_overrides(self, overrides: &'a BTreeMap<String, CheckSettings>) -> Self {
         Self { overrides, ..self }
     }
@@ -110,7 +109,6 @@ impl<'a> Context<'a> {
     }
 
     /// Creates a context with default limits and no previous poll, for callers that need neither.
-    #[doc(hidden)]
     pub fn without_settings(view: &'a ClusterView, history: &'a HistorySummary) -> Self {
         static DEFAULTS: LazyLock<(PreviousPoll, Limits, Expect)> = LazyLock::new(Default::default);
         let (previous, limits, expect) = &*DEFAULTS;
@@ -127,7 +125,6 @@ impl<'a> Context<'a> {
     /// Returns why results about the whole cluster are unknown, or `None` if a majority of the voting primaries replied to CLUSTER NODES.
     /// On a service without gossip, one reply is enough, because the service provides the node table. For pasted text, one node table is
     /// enough.
-    #[doc(hidden)]
     pub fn find_no_majority(&self) -> Option<String> {
         match self.voter_counts {
             (replied, voters) if replied * 2 > voters => None,
@@ -251,7 +248,6 @@ impl<'a> Context<'a> {
     }
 
     /// The node with this id, if it replied to INFO.
-    #[doc(hidden)]
     pub fn replying_node(&self, id: NodeId) -> Option<Node<'a>> {
         self.view.replying_node(id)
     }
@@ -262,7 +258,6 @@ impl<'a> Context<'a> {
     }
 
     /// The label of the source or the target of a migration; `?` if that node is not known.
-    #[doc(hidden)]
     pub fn end_label(&self, end: Option<NodeId>) -> Arc<str> {
         end.map_or_else(|| Arc::from("?"), |id| self.label(id))
     }

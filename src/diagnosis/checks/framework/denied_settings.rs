@@ -46,7 +46,6 @@ pub(in crate::checks) fn find_unseen_settings(check: &Check, view: &ClusterView)
 impl Check {
     /// Whether this check needs settings that a replying node denies to the exporter. The check is then unknown instead of clear. Alerting
     /// treats that result like a clear one: the alerts end, and their holds start again.
-    #[doc(hidden)]
     pub fn lacks_settings(&self, view: &ClusterView) -> bool {
         self.inputs.without_settings.is_some() && find_denying_node(view).is_some()
     }

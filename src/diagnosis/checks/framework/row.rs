@@ -47,24 +47,16 @@ pub struct Check {
     /// Evaluates the check.
     pub evaluate: fn(&Context<'_>) -> CheckState,
     /// The keys below `limits` that the check reads, and `expect` if it reads that section.
-    #[doc(hidden)]
     pub limits: &'static [&'static str],
     /// The metrics that show the problem of the check, without the prefix `rediscluster_`.
-    #[doc(hidden)]
     pub metrics: &'static [&'static str],
     /// Whether commands of clients fail or wait while the check fires. Among checks of one priority, such checks come first.
-    #[doc(hidden)]
     pub hurts_clients: bool,
     /// What happens to requests while the check fires, even if no request is known to fail.
-    #[doc(hidden)]
     pub uncounted_harm: UncountedHarm,
-    #[doc(hidden)]
     pub causes: CauseRules,
-    #[doc(hidden)]
     pub alerting: AlertRules,
-    #[doc(hidden)]
     pub steps: StepRules,
-    #[doc(hidden)]
     pub inputs: Inputs,
 }
 
@@ -230,7 +222,6 @@ pub struct CheckSettings {
     #[serde(deserialize_with = "units::severity")]
     pub severity: Option<Severity>,
     /// Replaces the hold of the table.
-    #[doc(hidden)]
     #[serde(deserialize_with = "units::hold")]
     pub hold: Option<Duration>,
 }
@@ -241,7 +232,6 @@ pub const POLL_JITTER: Duration = Duration::from_millis(500);
 
 impl Check {
     /// The section *Steps* of the check's runbook, which has the templates of the steps.
-    #[doc(hidden)]
     pub fn step_templates(&self) -> &'static str {
         self.runbook.split_once("\n## Steps\n").map_or("", |(_, templates)| templates)
     }
@@ -252,20 +242,17 @@ impl Check {
     }
 
     /// Whether `other` is the same check.
-    #[doc(hidden)]
     pub fn is(&self, other: &Self) -> bool {
         self.code == other.code
     }
 
     /// The name of the check's problem, such as `Split brain`. The summary of each check begins with such a name.
-    #[doc(hidden)]
     pub fn name_problem(&self) -> &'static str {
         self.summary.split(':').next().unwrap_or(self.code)
     }
 
     /// Writes a title with the problem of a finding and its nodes, such as `Failed node (10.0.0.1:6379)`. The title has no verb, so it also
     /// fits after the problem has ended.
-    #[doc(hidden)]
     pub fn write_title(&self, finding: &Finding, view: &ClusterView) -> String {
         let name = finding.title.unwrap_or(self.name_problem());
         let owners = view.owners().filter(|owner| Some(&owner.shard) == finding.subject.shard.as_ref());
@@ -281,32 +268,27 @@ impl Check {
     }
 
     /// Returns the title of the finding's group, or the finding's own title if it has no group.
-    #[doc(hidden)]
     pub fn write_title_of_group(&self, finding: &Finding, view: &ClusterView) -> String {
         finding.group.as_ref().map_or_else(|| self.write_title(finding, view), |group| group.title.clone())
     }
 
     /// Whether a group of nodes that failed together can explain findings of this check.
-    #[doc(hidden)]
     pub fn follows_absences(&self) -> bool {
         self.causes.is_explained_by.is_some()
     }
 
     /// The configured severity of the check; `None` if the check is disabled.
-    #[doc(hidden)]
     pub fn find_severity(&self, overrides: &BTreeMap<String, CheckSettings>) -> Option<Severity> {
         let configured = overrides.get(self.code).copied().unwrap_or_default();
         configured.enabled.unwrap_or(true).then(|| configured.severity.unwrap_or(self.severity))
     }
 
     /// The configured hold of the check.
-    #[doc(hidden)]
     pub fn find_hold(&self, overrides: &BTreeMap<String, CheckSettings>) -> Duration {
         overrides.get(self.code).and_then(|configured| configured.hold).unwrap_or(self.hold)
     }
 
     /// Whether Alertmanager has a rule by which alerts of this check inhibit those of `target`.
-    #[doc(hidden)]
     pub fn can_inhibit(&self, target: &Self) -> bool {
         self.explains.contains(&target.code) || self.alerting.inhibits.contains(&target.code)
     }
@@ -318,13 +300,11 @@ impl Check {
     }
 
     /// Whether this check explains findings of `effect` only on the same node.
-    #[doc(hidden)]
     pub fn explains_only_own_node(&self, effect: &Self) -> bool {
         self.causes.is_about_own_node && effect.causes.is_about_own_node
     }
 
     /// Whether a finding of this check in any of these `shards` explains a finding of `effect` in `effect_shard`.
-    #[doc(hidden)]
     pub fn explains_from(&self, shards: &BTreeSet<&str>, effect: &Self, effect_shard: &str) -> bool {
         let closest = shards.get(effect_shard).or(shards.first());
         closest.is_some_and(|shard| self.explains_finding(shard, effect, effect_shard))

@@ -19,7 +19,6 @@ pub struct CheckResult {
     /// The configured severity, else that of the table.
     pub severity: Severity,
     /// The configured hold, else that of the table.
-    #[doc(hidden)]
     pub hold: Duration,
     /// The result of the check.
     pub state: CheckState,
@@ -29,14 +28,12 @@ pub struct CheckResult {
 
 impl CheckResult {
     /// A key that sorts the most urgent results first: by priority, and harm to clients before lost redundancy and other risks.
-    #[doc(hidden)]
     pub fn rank(&self) -> (Severity, bool) {
         (self.severity, !self.check.hurts_clients)
     }
 
     /// The sort key for showing results. Within a `rank`, results about the last copy of some keys come first, and then results about a
     /// group of nodes.
-    #[doc(hidden)]
     pub fn position(&self) -> impl Ord + use<> {
         let findings = self.state.findings();
         let is_guard =

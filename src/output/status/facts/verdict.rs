@@ -45,7 +45,6 @@ pub fn compute_verdict(result: &PollResult) -> Verdict {
 
 /// Returns the verdict on pasted text. Checks that need more than the text do not count. Unlike for a live cluster, a P2 or P3 stays
 /// the verdict even if the text is inconclusive, because most pasted texts are incomplete.
-#[doc(hidden)]
 pub fn compute_paste_verdict(paste: &PasteResult) -> Verdict {
     match decide_verdict(&paste.result, false) {
         Verdict::Ok if paste.is_inconclusive => Verdict::Unknown,

@@ -53,7 +53,6 @@ pub fn render_events(status: &ClusterStatus<'_>) -> Json {
 }
 
 /// Returns the incidents of one cluster, newest first.
-#[doc(hidden)]
 pub fn render_incidents(status: &ClusterStatus<'_>) -> Json {
     let list = |has_alert: bool| {
         let selected =
@@ -64,7 +63,6 @@ pub fn render_incidents(status: &ClusterStatus<'_>) -> Json {
 }
 
 /// Returns the load of the shards of one cluster, now and in the last half hour, as the text of the reply.
-#[doc(hidden)]
 pub fn render_load(status: &ClusterStatus<'_>) -> String {
     shard_load::render_shards(status, VERSION)
 }

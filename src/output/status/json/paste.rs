@@ -8,7 +8,6 @@ use crate::status::facts::words::describe_skip_reason;
 use rce_analysis::paste::{JudgedReply, Lines, PasteResult};
 
 /// Returns the report as JSON: that of a live cluster, with the key `paste`.
-#[doc(hidden)]
 pub fn render_paste_json(paste: &PasteResult) -> Json {
     let mut replies = Vec::new();
     for JudgedReply { lines, kind, node, is_node_known } in &paste.replies {

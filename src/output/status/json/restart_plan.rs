@@ -18,7 +18,6 @@ pub fn render_json(cluster: &str, plan: &RestartPlan) -> Json {
 }
 
 /// Returns the plan as JSON, in which each step also has the `names` of the pods or hosts of its nodes.
-#[doc(hidden)]
 pub fn render_json_with_names(cluster: &str, plan: &RestartPlan, view: &ClusterView) -> Json {
     let mut json = render_json(cluster, plan);
     for step in json["steps"].as_array_mut().into_iter().flatten() {

@@ -18,7 +18,6 @@ pub fn render_text(cluster: &str, plan: &MovePlan) -> String {
 }
 
 /// Returns the plan as text, with the names that `view` has for the pods or hosts.
-#[doc(hidden)]
 pub fn render_text_with_names(cluster: &str, plan: &MovePlan, view: &ClusterView) -> String {
     write_to_string(|out| write_plan(out, cluster, plan, view))
 }

@@ -18,7 +18,6 @@ use rce_cluster::model::grouping::group_by;
 /// Maximum number of nodes in the first line, and of ranges of lines for each text and reason. JSON has all of them.
 const MAX_LISTED: usize = 12;
 
-#[doc(hidden)]
 pub fn render_paste_text(paste: &PasteResult, options: &TextOptions) -> String {
     write_to_string(|out| {
         let result = &paste.result;

@@ -16,14 +16,12 @@ pub fn render_text(cluster: &str, answer: &StopAnswer) -> String {
 
 /// Returns the answer as text, with the names of the pods or hosts. If the nodes run in containers, the handovers are calls of
 /// `repair`.
-#[doc(hidden)]
 pub fn render_text_with_names(cluster: &str, answer: &StopAnswer, view: &ClusterView) -> String {
     let repairs = list_named_handovers(answer, view);
     add_host_names(&write_to_string(|out| write_answer(out, cluster, answer, &repairs)), view)
 }
 
 /// Adds the names of the nodes to the text of an answer or a plan, except to its commands.
-#[doc(hidden)]
 pub fn add_host_names(text: &str, view: &ClusterView) -> String {
     let mut named = String::new();
     for line in text.lines() {

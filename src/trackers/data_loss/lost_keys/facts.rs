@@ -53,7 +53,6 @@ pub struct DataLoss {
     pub cause: LossCause,
     /// Whether the missing keys may be a cache. That is so if too few are missing for a loss once the keys that `maxmemory-policy` allows
     /// to evict are left out. The server did not need to evict any, so it is unknown whether they are meant as a cache.
-    #[doc(hidden)]
     #[serde(default)]
     pub may_be_cache: bool,
 }
@@ -88,11 +87,9 @@ pub struct MovedLoss {
     /// Time of the first poll that showed the loss.
     pub seen_at: MonotonicTime,
     /// Whether the keys may be a cache, as in [`DataLoss`].
-    #[doc(hidden)]
     #[serde(default)]
     pub may_be_cache: bool,
     /// The other nodes that had copies of the keys before the move, whatever role they have now.
-    #[doc(hidden)]
     #[serde(default)]
     pub old_copies: Vec<NodeId>,
 }
@@ -100,7 +97,6 @@ pub struct MovedLoss {
 impl MovedLoss {
     /// Whether `node` had a copy of the keys, is a primary now, and has not been counted since the move. Only a count by slot shows
     /// whether some of its keys are the lost ones.
-    #[doc(hidden)]
     pub fn needs_count_of(&self, node: &Member, orphaned: &BTreeMap<NodeId, OrphanedKeys>) -> bool {
         let is_counted = orphaned.get(&node.id).is_some_and(|count| count.counted_at >= self.seen_at);
         let has_keys = node.keys().is_some_and(|keys| keys > 0);

@@ -70,7 +70,6 @@ impl Reshard {
     }
 
     /// Whether a logged event belongs to this reshard: slots have moved on one of its nodes, during the reshard or shortly after it.
-    #[doc(hidden)]
     pub fn includes(&self, record: &LoggedEvent) -> bool {
         let Event::TopologyChanged(event) = &record.event else { return false };
         matches!(event.change, TopologyChange::SlotsMoved { .. })
@@ -80,7 +79,6 @@ impl Reshard {
     }
 
     /// Returns `from a:1 to b:1: 477 slots moved in 9 s`.
-    #[doc(hidden)]
     pub fn describe(&self) -> String {
         let sources = join_first(&self.sources, 3);
         let targets = join_first(&self.targets, 3);

@@ -34,26 +34,21 @@ pub struct Gap {
     /// the gap is a stall, this is the measured duration of the stall.
     pub seconds: f64,
     /// The longest time for which polls in a row showed the slots as uncovered.
-    #[doc(hidden)]
     pub uncovered: Duration,
     /// Whether the gap is certain. It is not if the only evidence is that the owner did not reply to the exporter in time.
-    #[doc(hidden)]
     pub is_confirmed: bool,
     /// The seconds of the gap that checks cannot see, because the owner was serving again by the time it replied to the poll. They are
     /// passed on once, in [`ServiceRecord::brief_gaps`].
-    #[doc(hidden)]
     #[serde(skip)]
     pub brief_seconds: f64,
 }
 
 impl Gap {
     /// Whether an owner of slots may have been down for a restart during this gap.
-    #[doc(hidden)]
     pub fn overlaps(&self, restart: &Restart) -> bool {
         restart.last_seen.was_owner && restart.overlaps(self.began_at, self.began_at.plus(self.duration()))
     }
 
-    #[doc(hidden)]
     pub fn duration(&self) -> Duration {
         Duration::try_from_secs_f64(self.seconds).unwrap_or_default()
     }
@@ -86,10 +81,8 @@ pub struct ServiceRecord {
     /// The gaps of the last hour that have ended, oldest first.
     pub gaps: Arc<Vec<Gap>>,
     /// The confirmed gaps whose `brief_seconds` are new in this poll.
-    #[doc(hidden)]
     #[serde(skip)]
     pub brief_gaps: Vec<Gap>,
-    #[doc(hidden)]
     #[serde(skip)]
     pub stalled: Vec<StalledOwner>,
 }

@@ -1,8 +1,8 @@
 //! Wrong addresses that the replicas of a primary do not reveal: port 0, and Valkey's addresses for clients.
 
-use redis_cluster_exporter::commands::Replies;
-use redis_cluster_exporter::model::address::{Address, Target};
-use redis_cluster_exporter::model::errors::QueryError;
+use rce_cluster::commands::Replies;
+use rce_cluster::model::address::{Address, Target};
+use rce_cluster::model::errors::QueryError;
 
 use crate::common::scenario::{Analyzer, CheckedPoll, analyze, commands};
 use crate::common::simulated_cluster::{Cluster, START, Server};

@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use redis_cluster_exporter::maintenance::node_selection::{NodeNames, select_nodes};
-use redis_cluster_exporter::status::check_report::TextOptions;
-use redis_cluster_exporter::status::{ClusterStatus, render_cluster_page};
+use rce_analysis::maintenance::node_selection::{NodeNames, select_nodes};
+use rce_output::status::check_report::TextOptions;
+use rce_output::status::{ClusterStatus, render_cluster_page};
 
 use crate::checks::timeline::{Timeline, failed};
 use crate::common::analyzed_replies::samples;

@@ -1,7 +1,7 @@
 //! A cluster whose nodes all have new addresses.
 
-use redis_cluster_exporter::model::address::Address;
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
+use rce_cluster::model::address::Address;
+use rce_cluster::model::cluster_nodes::FailureFlag;
 
 use crate::common::scenario::{analyze, commands, evidence};
 use crate::common::simulated_cluster::Cluster;
@@ -47,7 +47,7 @@ fn cluster_meet_is_recommended_when_all_nodes_have_new_addresses() {
     assert!(meet.contains(" repair meet "), "{meet}");
     assert!(after.names().iter().all(|name| meet.contains(&format!(" {} ", after.address(name)))), "{meet}");
 
-    let report = redis_cluster_exporter::status::check_report::render_text([&checked.0].into_iter());
+    let report = rce_output::status::check_report::render_text([&checked.0].into_iter());
     assert!(!report.contains("Repair the network"), "{report}");
     assert!(!report.contains("are cut off from the others"), "{report}");
 

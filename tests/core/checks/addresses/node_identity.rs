@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use crate::common::scenario::{Analyzer, evidence};
 use crate::common::simulated_cluster::{Cluster, START};
-use redis_cluster_exporter::commands::Replies;
-use redis_cluster_exporter::history::History;
-use redis_cluster_exporter::model::address::{Address, AddressTranslator, Target};
-use redis_cluster_exporter::model::event_log::TopologyChange;
-use redis_cluster_exporter::poll_result::{self, AnalysisSettings, PollResult};
+use rce_analysis::history::History;
+use rce_analysis::poll_result::{self, AnalysisSettings, PollResult};
+use rce_cluster::commands::Replies;
+use rce_cluster::model::address::{Address, AddressTranslator, Target};
+use rce_cluster::model::event_log::TopologyChange;
 
 fn analyze(naming: &AddressTranslator, replies: &[Replies], history: &mut History) -> PollResult {
     let setup = AnalysisSettings {

@@ -1,7 +1,7 @@
 //! Nodes that have another address in their own row than in the node tables of their peers.
 
-use redis_cluster_exporter::maintenance::ok_to_stop::StopSimulation;
-use redis_cluster_exporter::model::address::Address;
+use rce_analysis::maintenance::ok_to_stop::StopSimulation;
+use rce_cluster::model::address::Address;
 
 use crate::checks::polls::{healthy, on_all, poll_all, poll_once};
 use crate::common::scenario::evidence;

@@ -1,6 +1,6 @@
 //! A value that crosses its limit for a moment opens no finding, and a finding that keeps returning stays open.
 
-use redis_cluster_exporter::model::finding::Severity;
+use rce_cluster::model::finding::Severity;
 
 use crate::checks::noise::Noise;
 use crate::checks::polls::healthy;

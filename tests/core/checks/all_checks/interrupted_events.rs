@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use crate::common::scenario::{self, Analyzer, CheckedPoll, evidence};
 use crate::common::simulated_cluster::{Cluster, Link};
-use redis_cluster_exporter::model::address::Target;
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
-use redis_cluster_exporter::model::cluster_view::SeedAddress;
+use rce_cluster::model::address::Target;
+use rce_cluster::model::cluster_nodes::FailureFlag;
+use rce_cluster::model::cluster_view::SeedAddress;
 
 const FAIL: FailureFlag = FailureFlag::Fail;
 

@@ -1,6 +1,6 @@
 //! What holds for all checks that read node tables.
 
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
+use rce_cluster::model::cluster_nodes::FailureFlag;
 
 use crate::checks::check_groups::{TOPOLOGY_CHECKS, assert_fires_only, assert_firing};
 use crate::checks::polls::{healthy, label, later};

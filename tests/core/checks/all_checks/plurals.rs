@@ -4,8 +4,8 @@ use crate::common::html_page::Page;
 use crate::common::plurals::has_plural_after_one;
 use crate::common::scenario::{CheckedPoll, analyze, analyze_second};
 use crate::common::simulated_cluster::Cluster;
-use redis_cluster_exporter::maintenance::restart_plan::plan_restart;
-use redis_cluster_exporter::status::{ClusterStatus, render_cluster_page, render_start_page, restart_plan};
+use rce_analysis::maintenance::restart_plan::plan_restart;
+use rce_output::status::{ClusterStatus, render_cluster_page, render_start_page, restart_plan};
 
 fn to_status(checked: &CheckedPoll) -> ClusterStatus<'_> {
     ClusterStatus { name: "c", result: Some(&checked.0), now: checked.0.view.polled_at.into() }

@@ -1,9 +1,9 @@
 //! Restarts are events, and findings name the restarts behind them, whenever the polls fall.
 
-use redis_cluster_exporter::model::address::{Address, Target};
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
-use redis_cluster_exporter::model::cluster_view::SeedAddress;
-use redis_cluster_exporter::status::{ClusterStatus, api};
+use rce_cluster::model::address::{Address, Target};
+use rce_cluster::model::cluster_nodes::FailureFlag;
+use rce_cluster::model::cluster_view::SeedAddress;
+use rce_output::status::{ClusterStatus, api};
 use serde_json::Value as Json;
 
 use crate::checks::polls::healthy;

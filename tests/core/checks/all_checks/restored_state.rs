@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use redis_cluster_exporter::history::{History, SavedState, StateError};
-use redis_cluster_exporter::model::address::Target;
-use redis_cluster_exporter::model::cluster_view::SeedAddress;
-use redis_cluster_exporter::model::event_log::Event;
-use redis_cluster_exporter::model::time::WallClock;
+use rce_analysis::history::{History, SavedState, StateError};
+use rce_cluster::model::address::Target;
+use rce_cluster::model::cluster_view::SeedAddress;
+use rce_cluster::model::event_log::Event;
+use rce_cluster::model::time::WallClock;
 
 use crate::checks::timeline::{Timeline, failed, restarted, with_keys};
 use crate::common::scenario::CheckedPoll;

@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use crate::common::scenario::{Analyzer, CheckedPoll, evidence};
 use crate::common::simulated_cluster::Cluster;
-use redis_cluster_exporter::commands::{CommandId, Replies};
-use redis_cluster_exporter::model::address::Address;
-use redis_cluster_exporter::model::errors::QueryError;
-use redis_cluster_exporter::model::reply::Reply;
-use redis_cluster_exporter::model::service::{FactSettings, Service, ServiceSettings};
+use rce_cluster::commands::{CommandId, Replies};
+use rce_cluster::model::address::Address;
+use rce_cluster::model::errors::QueryError;
+use rce_cluster::model::reply::Reply;
+use rce_cluster::model::service::{FactSettings, Service, ServiceSettings};
 
 /// The replies of a cluster, with changed lines in the reply to one command; `None` removes a line.
 fn change_lines(

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use redis_cluster_exporter::metrics::{ExpositionFormat, encode};
+use rce_output::metrics::{ExpositionFormat, encode};
 
 use crate::checks::polls::{healthy, on_all};
 use crate::checks::timeline::Timeline;

@@ -1,7 +1,7 @@
 //! Certificates that expire soon.
 
-use redis_cluster_exporter::model::node_snapshot::NodeSnapshot;
-use redis_cluster_exporter::model::time::WallTime;
+use rce_cluster::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::time::WallTime;
 
 use crate::checks::check_groups::SETUP_CHECKS;
 use crate::checks::polls::{DAY, PollSequence, healthy, on_all, poll_once};

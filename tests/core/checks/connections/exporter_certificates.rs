@@ -1,6 +1,6 @@
 //! If only the exporter has trouble with a certificate, no command changes a server, and the first step keeps the verification.
 
-use redis_cluster_exporter::model::errors::QueryError;
+use rce_cluster::model::errors::QueryError;
 
 use crate::checks::polls::on_all;
 use crate::common::scenario::{analyze_second, steps};

@@ -1,7 +1,7 @@
 //! Connections near `maxclients`.
 
-use redis_cluster_exporter::model::errors::QueryError;
-use redis_cluster_exporter::model::finding::EvidenceValue;
+use rce_cluster::model::errors::QueryError;
+use rce_cluster::model::finding::EvidenceValue;
 
 use crate::checks::check_groups::NODE_CHECKS;
 use crate::checks::polls::{find_evidence, healthy, poll_once, poll_twice};

@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use redis_cluster_exporter::checks::CheckSettings;
-use redis_cluster_exporter::generated::alertmanager_example;
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
-use redis_cluster_exporter::model::errors::{ErrorCause, QueryError};
-use redis_cluster_exporter::model::new_connections::ConnectionProbe;
-use redis_cluster_exporter::model::time::WallTime;
+use rce_cluster::model::cluster_nodes::FailureFlag;
+use rce_cluster::model::errors::{ErrorCause, QueryError};
+use rce_cluster::model::node_snapshot::new_connections::ConnectionProbe;
+use rce_cluster::model::time::WallTime;
+use rce_diagnosis::checks::CheckSettings;
+use rce_output::generators::alertmanager_example;
 
 use crate::common::scenario::{Analyzer, CheckedPoll, analyze, commands, evidence};
 use crate::common::simulated_cluster::{Cluster, START};

@@ -1,7 +1,7 @@
 //! Replicas that keep the keys of slots which their primary has lost, as they do before Redis 7.2.
 
-use redis_cluster_exporter::model::node_snapshot::{KeyCount, NodeSnapshot};
-use redis_cluster_exporter::model::slots::SlotSet;
+use rce_cluster::model::node_snapshot::{KeyCount, NodeSnapshot};
+use rce_cluster::model::slots::SlotSet;
 
 use crate::checks::polls::{PollSequence, healthy};
 use crate::checks::timeline::with_keys;

@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use redis_cluster_exporter::commands::CommandId;
-use redis_cluster_exporter::model::event_log::Event;
-use redis_cluster_exporter::model::reply::Reply;
+use rce_cluster::commands::CommandId;
+use rce_cluster::model::event_log::Event;
+use rce_cluster::model::reply::Reply;
 
 use crate::checks::timeline::{Timeline, failed, restarted, with_keys};
 use crate::common::scenario::{CheckedPoll, analyze, commands, evidence};

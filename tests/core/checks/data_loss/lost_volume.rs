@@ -7,8 +7,8 @@ use crate::checks::polls::on_all;
 use crate::checks::timeline::{Timeline, failed};
 use crate::common::scenario::{self, Analyzer, CheckedPoll, analyze, evidence};
 use crate::common::simulated_cluster::{Cluster, Link};
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
-use redis_cluster_exporter::model::slots::SlotSet;
+use rce_cluster::model::cluster_nodes::FailureFlag;
+use rce_cluster::model::slots::SlotSet;
 
 /// `m1` lost its files, and the node `new` replies at its address. The peers no longer have an address for the old id.
 fn with_lost_volume(primaries: u16, replicas: u16) -> Cluster {

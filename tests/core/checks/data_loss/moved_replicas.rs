@@ -1,8 +1,8 @@
 //! A replica that has come from another shard has none of the keys of its new shard until it has synced.
 
-use redis_cluster_exporter::model::node_snapshot::{KeyCount, NodeSnapshot};
-use redis_cluster_exporter::model::slots::SlotSet;
-use redis_cluster_exporter::operations::topology::promote::{self, Request};
+use rce_cluster::model::node_snapshot::{KeyCount, NodeSnapshot};
+use rce_cluster::model::slots::SlotSet;
+use rce_diagnosis::operations::topology::promote::{self, Request};
 
 use crate::checks::polls::{PollSequence, healthy, on_all};
 use crate::checks::timeline::{Timeline, failed, with_keys};

@@ -1,8 +1,8 @@
 //! Slots leave a shard without their keys, while another node of that shard still has them. That node may change its role afterwards.
 
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
-use redis_cluster_exporter::model::node_snapshot::{KeyCount, NodeSnapshot};
-use redis_cluster_exporter::model::slots::SlotSet;
+use rce_cluster::model::cluster_nodes::FailureFlag;
+use rce_cluster::model::node_snapshot::{KeyCount, NodeSnapshot};
+use rce_cluster::model::slots::SlotSet;
 
 use crate::checks::polls::{PollSequence, healthy};
 use crate::checks::timeline::{failed, with_keys};

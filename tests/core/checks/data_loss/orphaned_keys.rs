@@ -1,7 +1,7 @@
 //! Keys in slots that their node does not own.
 
-use redis_cluster_exporter::model::node_snapshot::{KeyCount, NodeSnapshot};
-use redis_cluster_exporter::model::slots::SlotSet;
+use rce_cluster::model::node_snapshot::{KeyCount, NodeSnapshot};
+use rce_cluster::model::slots::SlotSet;
 
 use crate::checks::check_groups::SETUP_CHECKS;
 use crate::checks::polls::{PollSequence, healthy, poll_once};

@@ -1,6 +1,6 @@
 //! A former primary returns without a copy only if the polls show that its successor has all its writes.
 
-use redis_cluster_exporter::advice::find_last_resort;
+use rce_diagnosis::advice::find_last_resort;
 
 use crate::checks::polls::healthy;
 use crate::checks::timeline::{Timeline, failed, restarted, with_keys};

@@ -3,10 +3,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use redis_cluster_exporter::commands::{CommandId, Replies};
-use redis_cluster_exporter::model::finding::EvidenceValue;
-use redis_cluster_exporter::model::reply::Reply;
-use redis_cluster_exporter::poll_result::AnalysisSettings;
+use rce_analysis::poll_result::AnalysisSettings;
+use rce_cluster::commands::{CommandId, Replies};
+use rce_cluster::model::finding::EvidenceValue;
+use rce_cluster::model::reply::Reply;
 
 use crate::checks::check_groups::NODE_CHECKS;
 use crate::checks::polls::{POLL, find_evidence, healthy, poll_all_with, poll_once, setup};

@@ -3,8 +3,8 @@
 
 mod decisions;
 
-use redis_cluster_exporter::advice::find_marked_steps;
-use redis_cluster_exporter::operations::holds::check_release;
+use rce_diagnosis::advice::find_marked_steps;
+use rce_diagnosis::operations::holds::check_release;
 
 use crate::checks::polls::on_all;
 use crate::checks::timeline::{Timeline, failed, restarted, with_keys};

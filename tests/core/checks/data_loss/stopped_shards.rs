@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
-use redis_cluster_exporter::status::check_report::render_json;
+use rce_cluster::model::cluster_nodes::FailureFlag;
+use rce_output::status::check_report::render_json;
 
 use crate::checks::polls::on_all;
 use crate::checks::timeline::{Timeline, failed, restarted, with_keys};

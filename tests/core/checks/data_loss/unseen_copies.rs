@@ -1,7 +1,7 @@
 //! Steps protect a copy of the keys if there is evidence that no other node or file has them, and also if the
 //! exporter has not seen enough.
 
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
+use rce_cluster::model::cluster_nodes::FailureFlag;
 
 use crate::checks::polls::on_all;
 use crate::checks::timeline::{Timeline, failed, restarted, with_keys};

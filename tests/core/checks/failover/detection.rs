@@ -1,6 +1,6 @@
 //! Which changes of the owner of slots are failovers.
 
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
+use rce_cluster::model::cluster_nodes::FailureFlag;
 
 use crate::checks::polls::{on_all, poll_all};
 use crate::common::scenario::{Analyzer, CheckedPoll};

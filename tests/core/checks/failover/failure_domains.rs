@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use redis_cluster_exporter::status::check_report::render_text;
+use rce_output::status::check_report::render_text;
 
 use crate::checks::check_groups::SETUP_CHECKS;
 use crate::checks::polls::{healthy, on_all, poll_once};

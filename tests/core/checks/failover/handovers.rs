@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use redis_cluster_exporter::commands::CommandId;
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
-use redis_cluster_exporter::model::finding::Severity;
+use rce_cluster::commands::CommandId;
+use rce_cluster::model::cluster_nodes::FailureFlag;
+use rce_cluster::model::finding::Severity;
 
 use crate::checks::polls::{POLL, PollSequence, healthy, later, poll_all};
 use crate::checks::timeline::{Timeline, failed};

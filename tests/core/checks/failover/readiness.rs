@@ -1,10 +1,10 @@
 //! Shards that lack replicas.
 
-use redis_cluster_exporter::model::check_limits::Expect;
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
-use redis_cluster_exporter::model::finding::EvidenceValue;
-use redis_cluster_exporter::operations::topology::set;
-use redis_cluster_exporter::poll_result::AnalysisSettings;
+use rce_analysis::poll_result::AnalysisSettings;
+use rce_cluster::model::check_limits::Expect;
+use rce_cluster::model::cluster_nodes::FailureFlag;
+use rce_cluster::model::finding::EvidenceValue;
+use rce_diagnosis::operations::topology::set;
 
 use crate::checks::check_groups::NODE_CHECKS;
 use crate::checks::polls::{find_evidence, healthy, map, poll_all_with, poll_once, setup};

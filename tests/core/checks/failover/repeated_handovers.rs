@@ -1,6 +1,6 @@
 //! Handovers that are repeated again and again are one problem, and those of planned work are none.
 
-use redis_cluster_exporter::checks::CheckSettings;
+use rce_diagnosis::checks::CheckSettings;
 
 use crate::checks::polls::healthy;
 use crate::checks::timeline::Timeline;

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use redis_cluster_exporter::advice::Causes;
-use redis_cluster_exporter::model::event_log::Event;
-use redis_cluster_exporter::parse::parse_redirected_clients;
+use rce_cluster::model::event_log::Event;
+use rce_cluster::parse::parse_redirected_clients;
+use rce_diagnosis::advice::Causes;
 
 use crate::common::analyzed_replies::{exposition, samples};
 use crate::common::scenario::{Analyzer, CheckedPoll, evidence};

@@ -13,7 +13,7 @@
 use std::f64::consts::TAU;
 use std::ops::Range;
 
-use redis_cluster_exporter::model::usage_series::UsageSeries;
+use rce_trackers::forecasts::UsageSeries;
 
 /// Times are minutes, and usage is a share of the limit.
 const DAY: f64 = 1440.0;

@@ -2,12 +2,11 @@
 
 use std::time::Duration;
 
-use redis_cluster_exporter::metrics;
-use redis_cluster_exporter::metrics::ExpositionFormat;
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
-use redis_cluster_exporter::model::impact::{Effect, Impact};
-use redis_cluster_exporter::model::time::Now;
-use redis_cluster_exporter::status::check_report;
+use rce_cluster::model::cluster_nodes::FailureFlag;
+use rce_cluster::model::impact::{Effect, Impact};
+use rce_cluster::model::time::Now;
+use rce_output::metrics::{self, ExpositionFormat};
+use rce_output::status::check_report;
 
 use crate::common::scenario::{Analyzer, CheckedPoll, analyze};
 use crate::common::simulated_cluster::Cluster;

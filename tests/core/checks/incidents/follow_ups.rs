@@ -1,7 +1,7 @@
 //! Steps that outlast their finding stay in the record.
 
-use redis_cluster_exporter::advice::Causes;
-use redis_cluster_exporter::status;
+use rce_diagnosis::advice::Causes;
+use rce_output::status;
 use serde_json::Value as Json;
 
 use super::{Shop, USUAL, find_only_incident, to_status};

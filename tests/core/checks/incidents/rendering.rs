@@ -1,8 +1,8 @@
 //! Incidents on the pages and in Markdown.
 
 use pulldown_cmark::{Event, Options, Parser, Tag};
-use redis_cluster_exporter::model::address::Address;
-use redis_cluster_exporter::status::{self, ClusterStatus};
+use rce_cluster::model::address::Address;
+use rce_output::status::{self, ClusterStatus};
 
 use super::{Shop, find_only_incident, to_status};
 use crate::common::html_page::Page;

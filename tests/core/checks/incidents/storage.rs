@@ -1,8 +1,8 @@
 //! Incidents across restarts of the exporter.
 
-use redis_cluster_exporter::history::{History, SavedState};
-use redis_cluster_exporter::model::address::Target;
-use redis_cluster_exporter::model::time::WallClock;
+use rce_analysis::history::{History, SavedState};
+use rce_cluster::model::address::Target;
+use rce_cluster::model::time::WallClock;
 use serde_json::{Value as Json, json};
 
 use super::boundaries::poll_minutes;

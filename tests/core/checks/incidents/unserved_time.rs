@@ -1,6 +1,6 @@
 //! The totals of the time with and without service.
 
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
+use rce_cluster::model::cluster_nodes::FailureFlag;
 
 use crate::checks::polls::on_all;
 use crate::checks::timeline::{Timeline, failed, restarted};

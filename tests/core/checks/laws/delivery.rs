@@ -10,12 +10,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use proptest::prelude::*;
-use redis_cluster_exporter::checks::{CHECKS, Check, CheckResult};
-use redis_cluster_exporter::history::History;
-use redis_cluster_exporter::model::alert::Alert;
-use redis_cluster_exporter::model::cluster_view::ClusterView;
-use redis_cluster_exporter::model::finding::{CheckState, Finding, Severity};
-use redis_cluster_exporter::model::time::MonotonicTime;
+use rce_analysis::alerts::Alert;
+use rce_analysis::history::History;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::finding::{CheckState, Finding, Severity};
+use rce_cluster::model::time::MonotonicTime;
+use rce_diagnosis::checks::{CHECKS, Check, CheckResult};
 
 use crate::common::scenario::Analyzer;
 use crate::common::simulated_cluster::Cluster;

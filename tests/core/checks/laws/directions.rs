@@ -1,8 +1,8 @@
 //! A client that follows the cluster's directions arrives.
 
 use proptest::prelude::*;
-use redis_cluster_exporter::model::address::Address;
-use redis_cluster_exporter::model::cluster_view::ENDPOINT_TYPE;
+use rce_cluster::model::address::Address;
+use rce_cluster::model::cluster_view::ENDPOINT_TYPE;
 
 use super::Timeline;
 use crate::common::simulated_cluster::{Cluster, Link};

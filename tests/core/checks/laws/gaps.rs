@@ -1,8 +1,8 @@
 //! Gaps in service add up.
 
 use proptest::prelude::*;
-use redis_cluster_exporter::commands::CommandId;
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
+use rce_cluster::commands::CommandId;
+use rce_cluster::model::cluster_nodes::FailureFlag;
 
 use super::Timeline;
 use crate::common::scenario::evidence;

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use proptest::prelude::*;
-use redis_cluster_exporter::commands::CommandId;
-use redis_cluster_exporter::model::cluster_nodes::{FailureFlag, NodeId};
-use redis_cluster_exporter::model::node_snapshot::KeyCount;
+use rce_cluster::commands::CommandId;
+use rce_cluster::model::cluster_nodes::{FailureFlag, NodeId};
+use rce_cluster::model::node_snapshot::KeyCount;
 
 use super::Timeline;
 use crate::common::scenario::{CheckedPoll, evidence};

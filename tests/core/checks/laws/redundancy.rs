@@ -1,8 +1,8 @@
 //! Every shard survives the next failure.
 
 use proptest::prelude::*;
-use redis_cluster_exporter::checks::Redundancy;
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
+use rce_cluster::model::cluster_nodes::FailureFlag;
+use rce_diagnosis::checks::Redundancy;
 
 use super::Timeline;
 use crate::common::scenario::{analyze, commands};

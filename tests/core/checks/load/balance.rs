@@ -1,11 +1,10 @@
 //! Shards with more load than the others, and their hot slots.
 
-use redis_cluster_exporter::metrics;
-use redis_cluster_exporter::metrics::ExpositionFormat;
-use redis_cluster_exporter::model::address::Target;
-use redis_cluster_exporter::model::hot_slots::HotSlot;
-use redis_cluster_exporter::model::node_snapshot::{HotKey, KeyLoad, SlotStat};
-use redis_cluster_exporter::model::time::Now;
+use rce_cluster::model::address::Target;
+use rce_cluster::model::node_snapshot::{HotKey, KeyLoad, SlotStat};
+use rce_cluster::model::time::Now;
+use rce_output::metrics::{self, ExpositionFormat};
+use rce_trackers::load::HotSlot;
 
 use crate::checks::check_groups::SETUP_CHECKS;
 use crate::checks::polls::{PollSequence, healthy, on_all, poll_once, poll_twice};

@@ -1,8 +1,8 @@
 //! What has changed at the same time as a finding.
 
-use redis_cluster_exporter::model::finding::Change;
-use redis_cluster_exporter::model::time::Now;
-use redis_cluster_exporter::status::{self, ClusterStatus};
+use rce_cluster::model::finding::Change;
+use rce_cluster::model::time::Now;
+use rce_output::status::{self, ClusterStatus};
 
 use super::workload::Work::{self, Calls, Counter, Queued};
 use super::workload::with;

@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use redis_cluster_exporter::model::address::Target;
-use redis_cluster_exporter::model::hot_slots::HotSlot;
-use redis_cluster_exporter::model::info::Info;
+use rce_cluster::model::address::Target;
+use rce_cluster::model::info::Info;
+use rce_trackers::load::HotSlot;
 
 use super::workload::Work::{Calls, Counter, Cpu, Queued, Waits};
 use super::workload::with;

@@ -1,8 +1,8 @@
 //! The count of slow commands is exact or absent.
 
-use redis_cluster_exporter::commands::CommandId;
-use redis_cluster_exporter::model::reply::Reply;
-use redis_cluster_exporter::parse::parse_slow_log;
+use rce_cluster::commands::CommandId;
+use rce_cluster::model::reply::Reply;
+use rce_cluster::parse::parse_slow_log;
 
 use crate::checks::timeline::Timeline;
 use crate::common::simulated_cluster::Cluster;

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use redis_cluster_exporter::commands::Replies;
-use redis_cluster_exporter::model::finding::EvidenceValue;
+use rce_cluster::commands::Replies;
+use rce_cluster::model::finding::EvidenceValue;
 
 use super::workload::Work::{Counter, Delayed};
 use super::workload::with;

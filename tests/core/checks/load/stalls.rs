@@ -1,10 +1,10 @@
 //! A stall leaves a trace that names its cause.
 
-use redis_cluster_exporter::model::event_log::Event;
-use redis_cluster_exporter::model::info::Info;
-use redis_cluster_exporter::model::reply::Reply;
-use redis_cluster_exporter::model::stall::SlowLogFailure;
-use redis_cluster_exporter::parse::parse_slow_log;
+use rce_cluster::model::event_log::Event;
+use rce_cluster::model::info::Info;
+use rce_cluster::model::reply::Reply;
+use rce_cluster::parse::parse_slow_log;
+use rce_cluster::parse::slow_log::SlowLogFailure;
 
 use super::workload::Work::{self, Calls, Counter, Cpu, Queued, Waits};
 use super::workload::with;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use rce_cluster::model::node_snapshot::pings::Scope::{EachConnection, Node, OneConnection};
-use redis_cluster_exporter::status::{api, check_report};
+use rce_output::status::{api, check_report};
 use serde_json::{Value as Json, json};
 
 use super::workload::Work::{self, Calls, Counter, Cpu, Lost, Ping, Queued};

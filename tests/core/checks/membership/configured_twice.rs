@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use redis_cluster_exporter::model::address::Target;
-use redis_cluster_exporter::model::cluster_view::SeedAddress;
+use rce_cluster::model::address::Target;
+use rce_cluster::model::cluster_view::SeedAddress;
 
 use crate::checks::polls::{healthy, on_all};
 use crate::checks::timeline::Timeline;

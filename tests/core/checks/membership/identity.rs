@@ -7,10 +7,10 @@ use std::time::Duration;
 
 use crate::common::scenario::{Analyzer, CheckedPoll, analyze_second, commands, evidence};
 use crate::common::simulated_cluster::Cluster;
-use redis_cluster_exporter::commands::Replies;
-use redis_cluster_exporter::model::address::Target;
-use redis_cluster_exporter::model::cluster_view::{Member, SeedAddress};
-use redis_cluster_exporter::model::event_log::TopologyChange;
+use rce_cluster::commands::Replies;
+use rce_cluster::model::address::Target;
+use rce_cluster::model::cluster_view::{Member, SeedAddress};
+use rce_cluster::model::event_log::TopologyChange;
 
 /// The watched cluster, and another with different ids and addresses.
 fn two_clusters() -> (Cluster, Cluster) {

@@ -1,7 +1,7 @@
 //! The memory of caches, of containers and of nodes behind NAT.
 
-use redis_cluster_exporter::commands::CommandId;
-use redis_cluster_exporter::model::address::Address;
+use rce_cluster::commands::CommandId;
+use rce_cluster::model::address::Address;
 
 use crate::checks::polls::{healthy, info_on_all, on_all};
 use crate::common::scenario::{Analyzer, analyze, evidence, steps};

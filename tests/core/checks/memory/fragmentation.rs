@@ -1,7 +1,7 @@
 //! Fragmented memory.
 
-use redis_cluster_exporter::commands::CommandId;
-use redis_cluster_exporter::model::finding::EvidenceValue;
+use rce_cluster::commands::CommandId;
+use rce_cluster::model::finding::EvidenceValue;
 
 use crate::checks::check_groups::NODE_CHECKS;
 use crate::checks::polls::{find_evidence, healthy, poll_once};

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use redis_cluster_exporter::model::node_snapshot::{KeyCount, SlotStat};
-use redis_cluster_exporter::model::slots::SlotSet;
+use rce_cluster::model::node_snapshot::{KeyCount, SlotStat};
+use rce_cluster::model::slots::SlotSet;
 
 use crate::checks::polls::PollSequence;
 use crate::common::scenario::{Analyzer, CheckedPoll, analyze, commands, evidence};

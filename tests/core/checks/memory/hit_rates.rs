@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use redis_cluster_exporter::poll_result;
+use rce_analysis::poll_result;
 
 use crate::checks::noise::Noise;
 use crate::checks::polls::{healthy, info_on_all, label};

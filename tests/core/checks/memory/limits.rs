@@ -1,8 +1,8 @@
 //! Memory near its limit, and swapped memory.
 
-use redis_cluster_exporter::model::address::Address;
-use redis_cluster_exporter::model::check_limits::Limits;
-use redis_cluster_exporter::model::finding::EvidenceValue;
+use rce_cluster::model::address::Address;
+use rce_cluster::model::check_limits::Limits;
+use rce_cluster::model::finding::EvidenceValue;
 
 use crate::checks::check_groups::NODE_CHECKS;
 use crate::checks::polls::{find_evidence, healthy, poll_all_with, poll_once, setup};

@@ -1,7 +1,7 @@
 //! Atomic migrations that have failed or stalled, by their log.
 
-use redis_cluster_exporter::model::node_snapshot::NodeSnapshot;
-use redis_cluster_exporter::model::time::WallTime;
+use rce_cluster::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::time::WallTime;
 
 use crate::checks::check_groups::SETUP_CHECKS;
 use crate::checks::polls::{PollSequence, healthy, poll_once};

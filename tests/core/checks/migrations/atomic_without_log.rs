@@ -6,7 +6,7 @@ use std::time::Duration;
 use crate::checks::polls::on_all;
 use crate::common::scenario::{Analyzer, CheckedPoll, evidence};
 use crate::common::simulated_cluster::{Cluster, Server};
-use redis_cluster_exporter::commands::CommandId;
+use rce_cluster::commands::CommandId;
 
 /// `migration_silent_seconds` and a poll more.
 const SILENT: u64 = 65;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use redis_cluster_exporter::model::finding::Finding;
+use rce_cluster::model::finding::Finding;
 
 use crate::checks::polls::{PollSequence, healthy, info_on_all, later, poll_once};
 use crate::common::scenario::{Analyzer, CheckedPoll, commands, steps};

@@ -1,6 +1,6 @@
 //! The steps for slots that were left open keep the keys that clients use, and need no node that does not reply.
 
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
+use rce_cluster::model::cluster_nodes::FailureFlag;
 
 use crate::common::scenario::{analyze, commands, evidence, steps};
 use crate::common::simulated_cluster::Cluster;

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use redis_cluster_exporter::model::slot_transfer::SlotTransfer;
-use redis_cluster_exporter::status::check_report;
+use rce_output::status::check_report;
+use rce_trackers::migrations::SlotTransfer;
 
 use crate::common::scenario::{Analyzer, CheckedPoll};
 use crate::common::simulated_cluster::{Cluster, Server};

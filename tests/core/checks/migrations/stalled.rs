@@ -3,10 +3,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use redis_cluster_exporter::commands::CommandId;
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
-use redis_cluster_exporter::model::node_snapshot::NodeSnapshot;
-use redis_cluster_exporter::model::slots::SlotSet;
+use rce_cluster::commands::CommandId;
+use rce_cluster::model::cluster_nodes::FailureFlag;
+use rce_cluster::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::slots::SlotSet;
 
 use crate::checks::check_groups::SETUP_CHECKS;
 use crate::checks::polls::{PollSequence, healthy, on_all, poll_once, poll_twice};

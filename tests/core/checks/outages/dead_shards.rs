@@ -1,6 +1,6 @@
 //! A shard without any live node is named before lesser losses, in findings and in the messages of their alerts.
 
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag::Pfail;
+use rce_cluster::model::cluster_nodes::FailureFlag::Pfail;
 
 use super::{Zones, failed_earlier};
 use crate::checks::polls::poll_twice;

@@ -1,10 +1,11 @@
 //! Nodes that fail together are one problem, with one list of steps.
 
-use redis_cluster_exporter::commands::CommandId;
-use redis_cluster_exporter::model::address::Address;
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag::Pfail;
-use redis_cluster_exporter::model::errors::QueryError;
-use redis_cluster_exporter::status::{self, check_report::render_text};
+use rce_cluster::commands::CommandId;
+use rce_cluster::model::address::Address;
+use rce_cluster::model::cluster_nodes::FailureFlag::Pfail;
+use rce_cluster::model::errors::QueryError;
+use rce_output::status;
+use rce_output::status::check_report::render_text;
 
 use super::{Zones, failed_earlier, find_only_problem, find_zone, list_problems, list_work};
 use crate::checks::incidents::to_status;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use redis_cluster_exporter::status;
+use rce_output::status;
 
 use super::{Timeline, Zones, with_keys};
 use crate::checks::incidents::to_status;

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use redis_cluster_exporter::commands::CommandId;
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
-use redis_cluster_exporter::model::errors::CommandError;
-use redis_cluster_exporter::model::node_snapshot::{NodeSnapshot, Settings};
+use rce_cluster::commands::CommandId;
+use rce_cluster::model::cluster_nodes::FailureFlag;
+use rce_cluster::model::errors::CommandError;
+use rce_cluster::model::node_snapshot::{NodeSnapshot, Settings};
 
 use crate::checks::polls::{PollSequence, healthy, later, on_all};
 use crate::checks::timeline::failed;

@@ -1,7 +1,7 @@
 //! Full buffers and high message rates on the cluster bus.
 
-use redis_cluster_exporter::commands::CommandId;
-use redis_cluster_exporter::model::node_snapshot::NodeSnapshot;
+use rce_cluster::commands::CommandId;
+use rce_cluster::model::node_snapshot::NodeSnapshot;
 
 use crate::checks::check_groups::SETUP_CHECKS;
 use crate::checks::polls::{PollSequence, healthy, on_all, poll_once, poll_twice};

@@ -1,6 +1,6 @@
 //! The findings about a silent node, and about its failover, say what the node was doing when it was last seen.
 
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag::Fail;
+use rce_cluster::model::cluster_nodes::FailureFlag::Fail;
 
 use crate::checks::polls::healthy;
 use crate::checks::timeline::{Timeline, failed};

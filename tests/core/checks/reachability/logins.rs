@@ -1,9 +1,9 @@
 //! Nodes that reject the exporter, although they serve their clients.
 
-use redis_cluster_exporter::commands::CommandId;
-use redis_cluster_exporter::model::address::{Address, Target};
-use redis_cluster_exporter::model::cluster_view::SeedAddress;
-use redis_cluster_exporter::model::errors::QueryError;
+use rce_cluster::commands::CommandId;
+use rce_cluster::model::address::{Address, Target};
+use rce_cluster::model::cluster_view::SeedAddress;
+use rce_cluster::model::errors::QueryError;
 
 use crate::checks::polls::{POLL, healthy, on_all};
 use crate::common::scenario::{Analyzer, analyze, analyze_second};

@@ -9,13 +9,13 @@ use crate::checks::polls::on_all;
 use crate::common::captures::{self, State};
 use crate::common::scenario::{Analyzer, CheckedPoll, analyze, commands, evidence};
 use crate::common::simulated_cluster::{Cluster, Server};
-use redis_cluster_exporter::checks::CHECKS;
-use redis_cluster_exporter::commands::{COMMANDS, CommandId, Need, Replies};
-use redis_cluster_exporter::generated::{ACL_SERVERS, acl_line};
-use redis_cluster_exporter::model::errors::QueryError;
-use redis_cluster_exporter::model::finding::{CheckState, Finding};
-use redis_cluster_exporter::model::reply::Reply;
-use redis_cluster_exporter::status::check_report;
+use rce_cluster::commands::{COMMANDS, CommandId, Need, Replies};
+use rce_cluster::model::errors::QueryError;
+use rce_cluster::model::finding::{CheckState, Finding};
+use rce_cluster::model::reply::Reply;
+use rce_diagnosis::checks::CHECKS;
+use rce_output::generators::{ACL_SERVERS, acl_line};
+use rce_output::status::check_report;
 
 fn healthy() -> Cluster {
     Cluster::healthy(3, 1)

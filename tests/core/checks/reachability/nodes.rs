@@ -1,8 +1,8 @@
 //! Nodes that the exporter or their peers do not reach.
 
-use redis_cluster_exporter::commands::CommandId;
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
-use redis_cluster_exporter::model::errors::QueryError;
+use rce_cluster::commands::CommandId;
+use rce_cluster::model::cluster_nodes::FailureFlag;
+use rce_cluster::model::errors::QueryError;
 
 use crate::checks::check_groups::{assert_fires_only, assert_firing};
 use crate::checks::polls::{healthy, label, later, on_all};

@@ -1,8 +1,8 @@
 //! The error that the queries of all nodes end with decides which steps are shown.
 
-use redis_cluster_exporter::commands::Replies;
-use redis_cluster_exporter::model::address::{Address, Target};
-use redis_cluster_exporter::model::errors::{ErrorCause, QueryError};
+use rce_cluster::commands::Replies;
+use rce_cluster::model::address::{Address, Target};
+use rce_cluster::model::errors::{ErrorCause, QueryError};
 
 use crate::checks::polls::{healthy, on_all};
 use crate::checks::timeline::Timeline;

@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use redis_cluster_exporter::history::SavedState;
+use rce_analysis::history::SavedState;
 use serde::de::value::{Error, StrDeserializer};
 use serde::de::{self, DeserializeSeed, Visitor};
 use serde::{Deserialize, forward_to_deserialize_any};

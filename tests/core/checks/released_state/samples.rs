@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use redis_cluster_exporter::model::address::{Address, Target};
-use redis_cluster_exporter::model::cluster_view::SeedAddress;
-use redis_cluster_exporter::model::node_snapshot::KeyCount;
+use rce_cluster::model::address::{Address, Target};
+use rce_cluster::model::cluster_view::SeedAddress;
+use rce_cluster::model::node_snapshot::KeyCount;
 
 use super::{LAST_MINUTE, cluster_at, poll_minute, seeds};
 use crate::checks::incidents::storage::watch_two_incidents;

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use redis_cluster_exporter::history::{History, SavedState};
-use redis_cluster_exporter::model::event_log::TopologyChange;
-use redis_cluster_exporter::model::time::{MonotonicTime, WallClock};
+use rce_analysis::history::{History, SavedState};
+use rce_cluster::model::event_log::TopologyChange;
+use rce_cluster::model::time::{MonotonicTime, WallClock};
 use serde_json::Value as Json;
 
 use super::format::list_format;

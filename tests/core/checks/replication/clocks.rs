@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use redis_cluster_exporter::commands::CommandId;
-use redis_cluster_exporter::model::node_snapshot::NodeSnapshot;
-use redis_cluster_exporter::model::time::{WallClock, WallTime};
+use rce_cluster::commands::CommandId;
+use rce_cluster::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::time::{WallClock, WallTime};
 
 use crate::checks::check_groups::SETUP_CHECKS;
 use crate::checks::polls::{DAY, PollSequence, healthy, on_all, poll_once};

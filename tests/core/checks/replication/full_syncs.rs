@@ -2,10 +2,9 @@
 
 use std::time::Duration;
 
-use redis_cluster_exporter::history::History;
-use redis_cluster_exporter::model::finding::EvidenceValue;
-use redis_cluster_exporter::poll_result;
-use redis_cluster_exporter::poll_result::AnalysisSettings;
+use rce_analysis::history::History;
+use rce_analysis::poll_result::{self, AnalysisSettings};
+use rce_cluster::model::finding::EvidenceValue;
 
 use crate::checks::check_groups::NODE_CHECKS;
 use crate::checks::polls::{POLL, find_evidence, healthy, poll_all, poll_once, with_full_syncs};

@@ -1,6 +1,6 @@
 //! Replicas that fall behind the backlog.
 
-use redis_cluster_exporter::model::finding::EvidenceValue;
+use rce_cluster::model::finding::EvidenceValue;
 
 use crate::checks::check_groups::NODE_CHECKS;
 use crate::checks::polls::{find_evidence, healthy, label, poll_all, poll_once};

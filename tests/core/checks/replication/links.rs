@@ -1,6 +1,6 @@
 //! Replicas without a link to their primary.
 
-use redis_cluster_exporter::model::finding::EvidenceValue;
+use rce_cluster::model::finding::EvidenceValue;
 
 use crate::checks::check_groups::NODE_CHECKS;
 use crate::checks::polls::{find_evidence, healthy, poll_all, poll_once, poll_twice, with_full_syncs};

@@ -1,9 +1,9 @@
 //! Replicas that follow their primary, and lack most of its keys.
 
-use redis_cluster_exporter::maintenance::ok_to_stop::{Answer, StopSimulation};
-use redis_cluster_exporter::maintenance::restart_plan::plan_restart;
-use redis_cluster_exporter::operations::topology::promote::{self, Request};
-use redis_cluster_exporter::operations::topology::resync;
+use rce_analysis::maintenance::ok_to_stop::{Answer, StopSimulation};
+use rce_analysis::maintenance::restart_plan::plan_restart;
+use rce_diagnosis::operations::topology::promote::{self, Request};
+use rce_diagnosis::operations::topology::resync;
 
 use super::stream::LAG;
 use crate::checks::polls::healthy;

@@ -1,6 +1,6 @@
 //! Replicas whose primary has refused `PSYNC` or `REPLCONF`, and tools that sync like a replica. The fields are those of Redis 7.0, 8.6 and Valkey 9.1.
 
-use redis_cluster_exporter::maintenance::ok_to_stop::StopSimulation;
+use rce_analysis::maintenance::ok_to_stop::StopSimulation;
 
 use crate::checks::polls::{healthy, poll_all, poll_once};
 use crate::checks::timeline::failed;

@@ -1,6 +1,6 @@
 //! Links that are up in some polls, while their replica makes no progress.
 
-use redis_cluster_exporter::maintenance::ok_to_stop::StopSimulation;
+use rce_analysis::maintenance::ok_to_stop::StopSimulation;
 
 use crate::checks::polls::healthy;
 use crate::checks::timeline::Timeline;

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use redis_cluster_exporter::commands::CommandId;
-use redis_cluster_exporter::history::History;
-use redis_cluster_exporter::poll_result::{self, AnalysisSettings};
-use redis_cluster_exporter::status::{ClusterStatus, api, render_cluster_page};
+use rce_analysis::history::History;
+use rce_analysis::poll_result::{self, AnalysisSettings};
+use rce_cluster::commands::CommandId;
+use rce_output::status::{ClusterStatus, api, render_cluster_page};
 use serde_json::{Value as Json, json};
 
 use super::traffic::Each::{Failed, Ok, Rejected};
@@ -130,7 +130,7 @@ fn chart_goes_on_when_a_new_replica_renames_its_shard() {
         on_all(cluster, |it, name| it.refuse(name, CommandId::ShardId, "ERR unknown subcommand"))
     };
 
-    let smallest = redis_cluster_exporter::model::cluster_nodes::NodeId::parse(&[b'0'; 40]).unwrap();
+    let smallest = rce_cluster::model::cluster_nodes::NodeId::parse(&[b'0'; 40]).unwrap();
     let mut timeline = Timeline::new();
     let before = read_shard(&timeline.poll(&without_ids(Cluster::healthy(3, 1)), 9), 0);
 

@@ -5,10 +5,10 @@ use std::time::Duration;
 use crate::checks::incidents::to_status;
 use crate::common::scenario::{Analyzer, CheckedPoll, analyze, evidence};
 use crate::common::simulated_cluster::Cluster;
-use redis_cluster_exporter::checks::CHECKS;
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
-use redis_cluster_exporter::status::api;
-use redis_cluster_exporter::status::check_report::{Verdict, compute_verdict, render_text};
+use rce_cluster::model::cluster_nodes::FailureFlag;
+use rce_diagnosis::checks::CHECKS;
+use rce_output::status::api;
+use rce_output::status::check_report::{Verdict, compute_verdict, render_text};
 
 const CODE: &str = "commands_refused";
 

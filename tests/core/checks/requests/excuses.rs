@@ -1,7 +1,7 @@
 //! Loading, syncing and handovers are normal work until requests fail or wait.
 
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
-use redis_cluster_exporter::model::errors::QueryError;
+use rce_cluster::model::cluster_nodes::FailureFlag;
+use rce_cluster::model::errors::QueryError;
 
 use super::traffic::Each::{self, Rejected};
 use super::traffic::Traffic;

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use redis_cluster_exporter::commands::CommandId;
+use rce_cluster::commands::CommandId;
 
 use super::traffic::Each::{self, Failed, Ok, Rejected, Unknown};
 use super::{Traffic, USUAL, describe, priority, usual_and, worst_priority};

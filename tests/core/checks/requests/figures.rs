@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use redis_cluster_exporter::model::impact::{Effect, Impact};
+use rce_cluster::model::impact::{Effect, Impact};
 
 use super::traffic::Each::{Counter, Failed, Ok, Rejected};
 use super::{Traffic, USUAL, change, usual_and};

@@ -1,6 +1,6 @@
 //! Paused writes on servers that do not report them, and how often their clients are listed.
 
-use redis_cluster_exporter::model::write_pause::ListFailure;
+use rce_cluster::parse::blocked_clients::ListFailure;
 
 use crate::checks::timeline::Timeline;
 use crate::common::scenario::{CheckedPoll, evidence};

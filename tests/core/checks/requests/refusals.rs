@@ -1,8 +1,8 @@
 //! Commands that nodes refuse or redirect.
 
-use redis_cluster_exporter::commands::CommandId;
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
-use redis_cluster_exporter::model::finding::EvidenceValue;
+use rce_cluster::commands::CommandId;
+use rce_cluster::model::cluster_nodes::FailureFlag;
+use rce_cluster::model::finding::EvidenceValue;
 
 use crate::checks::check_groups::NODE_CHECKS;
 use crate::checks::polls::{POLL, find_evidence, healthy, map, poll_all, poll_once, poll_twice};

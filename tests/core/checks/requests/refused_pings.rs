@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::common::scenario::{Analyzer, CheckedPoll, evidence};
 use crate::common::simulated_cluster::Cluster;
-use redis_cluster_exporter::commands::CommandId;
+use rce_cluster::commands::CommandId;
 
 /// A cluster whose first primary has sent `errors` MISCONF errors.
 fn failing(errors: u64) -> Cluster {

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use redis_cluster_exporter::commands::CommandId;
-use redis_cluster_exporter::maintenance::ok_to_stop::StopSimulation;
+use rce_analysis::maintenance::ok_to_stop::StopSimulation;
+use rce_cluster::commands::CommandId;
 
 use crate::checks::check_groups::SETUP_CHECKS;
 use crate::checks::polls::{healthy, on_all, poll_once};

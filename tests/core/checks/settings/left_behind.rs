@@ -1,6 +1,6 @@
 //! Settings that the steps for an outage have changed, and that nobody has set back.
 
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
+use rce_cluster::model::cluster_nodes::FailureFlag;
 
 use crate::checks::polls::{healthy, on_all, poll_once};
 use crate::checks::timeline::{Timeline, failed, with_keys};

@@ -1,9 +1,9 @@
 //! Differences in functions, modules, settings for clients and users: which are reported, and which are normal.
 
-use redis_cluster_exporter::capture::Anonymiser;
-use redis_cluster_exporter::commands::CommandId;
-use redis_cluster_exporter::maintenance::ok_to_stop::StopSimulation;
-use redis_cluster_exporter::model::service::Service;
+use rce_analysis::maintenance::ok_to_stop::StopSimulation;
+use rce_cluster::commands::CommandId;
+use rce_cluster::model::service::Service;
+use rce_polling::capture::Anonymiser;
 
 use crate::checks::timeline::Timeline;
 use crate::common::scenario::hostile_names::{HOSTILE, assert_names_stay_text};

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use redis_cluster_exporter::config::{Sources, load};
-use redis_cluster_exporter::model::check_limits::Limits;
+use rce_cluster::model::check_limits::Limits;
+use rce_polling::config::{Sources, load};
 
 use crate::common::scenario::{Analyzer, CheckedPoll};
 use crate::common::simulated_cluster::Cluster;

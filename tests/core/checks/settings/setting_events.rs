@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use redis_cluster_exporter::commands::CommandId;
-use redis_cluster_exporter::status::{ClusterStatus, api, render_cluster_page};
+use rce_cluster::commands::CommandId;
+use rce_output::status::{ClusterStatus, api, render_cluster_page};
 use serde_json::{Value as Json, json};
 
 use crate::checks::timeline::{Timeline, restarted};

@@ -1,6 +1,6 @@
 //! Settings during upgrades and changes of size.
 
-use redis_cluster_exporter::commands::CommandId;
+use rce_cluster::commands::CommandId;
 
 use crate::checks::polls::{healthy, on_all};
 use crate::common::scenario::{analyze, commands};

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use redis_cluster_exporter::checks::CheckSettings;
-use redis_cluster_exporter::commands::CommandId;
-use redis_cluster_exporter::model::finding::Severity;
-use redis_cluster_exporter::model::reply::Reply;
+use rce_cluster::commands::CommandId;
+use rce_cluster::model::finding::Severity;
+use rce_cluster::model::reply::Reply;
+use rce_diagnosis::checks::CheckSettings;
 
 use crate::checks::timeline::{Timeline, failed};
 use crate::common::scenario::CheckedPoll;

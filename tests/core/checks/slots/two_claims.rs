@@ -1,8 +1,8 @@
 //! Two primaries claim the same slots, and neither serves them. Their states choose the subject of the finding, not their addresses.
 
-use redis_cluster_exporter::advice::find_marked_steps;
-use redis_cluster_exporter::model::address::Address;
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
+use rce_cluster::model::address::Address;
+use rce_cluster::model::cluster_nodes::FailureFlag;
+use rce_diagnosis::advice::find_marked_steps;
 
 use crate::checks::polls::healthy;
 use crate::checks::timeline::{Timeline, with_keys};

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
-use redis_cluster_exporter::operations::topology::promote::{self, Method, Request};
+use rce_cluster::model::cluster_nodes::FailureFlag;
+use rce_diagnosis::operations::topology::promote::{self, Method, Request};
 
 use crate::checks::polls::{healthy, on_all, poll_all, poll_once, poll_twice};
 use crate::common::scenario::{Analyzer, CheckedPoll, evidence};

@@ -159,7 +159,7 @@ fn larger_soft_limit_does_not_lower_the_hard_limit() {
 #[test]
 fn no_step_runs_monitor() {
     let mut judged_commands = 0;
-    for check in redis_cluster_exporter::checks::CHECKS {
+    for check in rce_diagnosis::checks::CHECKS {
         for command in check.runbook.lines().filter(|line| line.starts_with("   $ ")) {
             assert!(!command.contains("MONITOR"), "{}", check.code);
             judged_commands += 1;

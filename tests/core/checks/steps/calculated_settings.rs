@@ -2,8 +2,8 @@
 
 use crate::common::scenario::{self, Analyzer, CheckedPoll, analyze, analyze_second, steps};
 use crate::common::simulated_cluster::{Cluster, Link};
-use redis_cluster_exporter::advice::{Causes, find_steps};
-use redis_cluster_exporter::poll_result::PollResult;
+use rce_analysis::poll_result::PollResult;
+use rce_diagnosis::advice::{Causes, find_steps};
 use std::time::Duration;
 
 const POLL: Duration = Duration::from_secs(5);

@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use redis_cluster_exporter::config::{Sources, load};
-use redis_cluster_exporter::model::address::Address;
-use redis_cluster_exporter::model::operator::Operator;
-use redis_cluster_exporter::status::check_report::render_text;
+use rce_cluster::model::address::Address;
+use rce_cluster::model::operator::Operator;
+use rce_output::status::check_report::render_text;
+use rce_polling::config::{Sources, load};
 
 use crate::checks::polls::healthy;
 use crate::checks::timeline::failed;

@@ -1,8 +1,8 @@
 //! A consequence names its root cause, and has no steps that compete with those of the cause. It gets its steps back when the cause ends.
 
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
-use redis_cluster_exporter::status::check_report::{render_json, render_text};
-use redis_cluster_exporter::status::{ClusterStatus, render_cluster_page};
+use rce_cluster::model::cluster_nodes::FailureFlag;
+use rce_output::status::check_report::{render_json, render_text};
+use rce_output::status::{ClusterStatus, render_cluster_page};
 use serde_json::Value as Json;
 
 use crate::checks::polls::healthy;

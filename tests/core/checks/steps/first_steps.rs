@@ -5,8 +5,8 @@ use crate::common::captures;
 use crate::common::recommended_commands::CHANGING;
 use crate::common::scenario::{self, Analyzer, CheckedPoll, analyze, analyze_second};
 use crate::common::simulated_cluster::{Cluster, Link, Server};
-use redis_cluster_exporter::advice::{Causes, find_steps};
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
+use rce_cluster::model::cluster_nodes::FailureFlag;
+use rce_diagnosis::advice::{Causes, find_steps};
 
 fn healthy() -> Cluster {
     Cluster::healthy(3, 1)

@@ -5,8 +5,8 @@ mod shard;
 
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
-use redis_cluster_exporter::advice::{Causes, MarkedStep, find_last_resort, find_marked_steps};
-use redis_cluster_exporter::operations::arguments::Operation;
+use rce_diagnosis::advice::{Causes, MarkedStep, find_last_resort, find_marked_steps};
+use rce_diagnosis::operations::arguments::Operation;
 
 use crate::common::scenario::first_operation::{decide, is_choice_of_copy};
 use shard::{EVENTS, Event, Shard, State};

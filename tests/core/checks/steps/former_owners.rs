@@ -1,6 +1,6 @@
 //! A successor gets its unassigned slots before the primary that it has replaced returns.
 
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
+use rce_cluster::model::cluster_nodes::FailureFlag;
 
 use crate::checks::polls::healthy;
 use crate::checks::timeline::{failed, with_keys};

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use redis_cluster_exporter::advice::find_marked_steps;
-use redis_cluster_exporter::model::address::Target;
-use redis_cluster_exporter::model::cluster_view::SeedAddress;
+use rce_cluster::model::address::Target;
+use rce_cluster::model::cluster_view::SeedAddress;
+use rce_diagnosis::advice::find_marked_steps;
 
 use crate::checks::polls::healthy;
 use crate::checks::timeline::{Timeline, failed, with_keys};

@@ -1,7 +1,7 @@
 //! A replica has taken over while it was cut off, and has then stopped replying. Its peers still list it as a replica, but it takes the
 //! slots when it returns.
 
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
+use rce_cluster::model::cluster_nodes::FailureFlag;
 
 use super::former_owners::silence;
 use crate::checks::polls::healthy;

@@ -10,9 +10,9 @@ use crate::common::html_page::Page;
 use crate::common::scenario::true_metrics::read_metric;
 use crate::common::scenario::{Analyzer, CheckedPoll, analyze, analyze_second, commands};
 use crate::common::simulated_cluster::Cluster;
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
-use redis_cluster_exporter::status::check_report::{TextOptions, render_text};
-use redis_cluster_exporter::status::{ClusterStatus, render_cluster_page, render_start_page};
+use rce_cluster::model::cluster_nodes::FailureFlag;
+use rce_output::status::check_report::{TextOptions, render_text};
+use rce_output::status::{ClusterStatus, render_cluster_page, render_start_page};
 
 fn status(checked: &CheckedPoll) -> ClusterStatus<'_> {
     ClusterStatus { name: "c", result: Some(&checked.0), now: checked.0.view.polled_at.into() }

@@ -1,9 +1,9 @@
 //! A missing node is rescued only with evidence, and each list says what to do if the node never returns.
 
-use redis_cluster_exporter::model::address::{Address, Target};
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
-use redis_cluster_exporter::model::cluster_view::SeedAddress;
-use redis_cluster_exporter::status::check_report::render_json;
+use rce_cluster::model::address::{Address, Target};
+use rce_cluster::model::cluster_nodes::FailureFlag;
+use rce_cluster::model::cluster_view::SeedAddress;
+use rce_output::status::check_report::render_json;
 
 use super::procedures::find_json;
 use crate::checks::polls::healthy;

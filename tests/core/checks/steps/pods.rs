@@ -1,8 +1,8 @@
 //! Steps for nodes that run in pods.
 
-use redis_cluster_exporter::advice::{PROCEDURES_PAGE, ShellCommand};
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag::Fail;
-use redis_cluster_exporter::status::check_report::render_text;
+use rce_cluster::model::cluster_nodes::FailureFlag::Fail;
+use rce_diagnosis::advice::{PROCEDURES_PAGE, ShellCommand};
+use rce_output::status::check_report::render_text;
 
 use crate::checks::polls::on_all;
 use crate::checks::timeline::{Timeline, failed};

@@ -1,7 +1,7 @@
 //! A procedure is printed only where it can work, and only after the steps that make it harmless.
 
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
-use redis_cluster_exporter::status::check_report::render_json;
+use rce_cluster::model::cluster_nodes::FailureFlag;
+use rce_output::status::check_report::render_json;
 use serde_json::{Value as Json, json};
 
 use crate::checks::timeline::{Timeline, failed, restarted, with_keys};

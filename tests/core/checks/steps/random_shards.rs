@@ -1,9 +1,9 @@
 //! Steps, `ok-to-stop` and `repair` agree about random shards.
 
 use proptest::prelude::*;
-use redis_cluster_exporter::maintenance::ok_to_stop::StopSimulation;
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
-use redis_cluster_exporter::operations::topology::promote::{self, Request};
+use rce_analysis::maintenance::ok_to_stop::StopSimulation;
+use rce_cluster::model::cluster_nodes::FailureFlag;
+use rce_diagnosis::operations::topology::promote::{self, Request};
 
 use crate::checks::timeline::with_keys;
 use crate::common::scenario::Analyzer;

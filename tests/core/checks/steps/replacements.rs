@@ -1,8 +1,8 @@
 //! What stands in place of a step that the servers do not allow.
 
-use redis_cluster_exporter::commands::CommandId;
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
-use redis_cluster_exporter::model::service::Service;
+use rce_cluster::commands::CommandId;
+use rce_cluster::model::cluster_nodes::FailureFlag;
+use rce_cluster::model::service::Service;
 
 use crate::checks::polls::{healthy, on_all};
 use crate::checks::timeline::failed;

@@ -5,12 +5,12 @@ use std::sync::Arc;
 
 use proptest::prelude::*;
 use proptest::sample::select;
-use redis_cluster_exporter::checks::{CheckResult, RequiredReplies};
-use redis_cluster_exporter::commands::Replies;
-use redis_cluster_exporter::model::address::AddressTranslator;
-use redis_cluster_exporter::model::errors::QueryError;
-use redis_cluster_exporter::model::finding::CheckState;
-use redis_cluster_exporter::poll_result::PollResult;
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::commands::Replies;
+use rce_cluster::model::address::AddressTranslator;
+use rce_cluster::model::errors::QueryError;
+use rce_cluster::model::finding::CheckState;
+use rce_diagnosis::checks::{CheckResult, RequiredReplies};
 
 use super::config;
 use super::polls::scenario;

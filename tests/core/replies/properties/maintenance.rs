@@ -5,12 +5,12 @@ use std::collections::BTreeMap;
 use proptest::collection::{btree_set, vec};
 use proptest::prelude::*;
 use proptest::sample::select;
-use redis_cluster_exporter::maintenance::node_selection::{NodeNames, select_nodes};
-use redis_cluster_exporter::maintenance::ok_to_stop::{Answer, StopAnswer, StopSimulation};
-use redis_cluster_exporter::maintenance::restart_plan::{RestartPlan, RestartStep, plan_restart};
-use redis_cluster_exporter::model::address::AddressTranslator;
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
-use redis_cluster_exporter::poll_result::PollResult;
+use rce_analysis::maintenance::node_selection::{NodeNames, select_nodes};
+use rce_analysis::maintenance::ok_to_stop::{Answer, StopAnswer, StopSimulation};
+use rce_analysis::maintenance::restart_plan::{RestartPlan, RestartStep, plan_restart};
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::address::AddressTranslator;
+use rce_cluster::model::cluster_nodes::FailureFlag;
 
 use super::config;
 use crate::common::analyzed_replies::analyze_replies;

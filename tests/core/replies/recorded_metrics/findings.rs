@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use redis_cluster_exporter::checks::{CHECKS, CheckSettings};
-use redis_cluster_exporter::history::History;
-use redis_cluster_exporter::metrics::{self, ExpositionFormat};
-use redis_cluster_exporter::model::address::AddressTranslator;
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
-use redis_cluster_exporter::model::finding::{CheckState, Severity};
-use redis_cluster_exporter::poll_result::{self, AnalysisSettings, PollResult};
+use rce_analysis::history::History;
+use rce_analysis::poll_result::{self, AnalysisSettings, PollResult};
+use rce_cluster::model::address::AddressTranslator;
+use rce_cluster::model::cluster_nodes::FailureFlag;
+use rce_cluster::model::finding::{CheckState, Severity};
+use rce_diagnosis::checks::{CHECKS, CheckSettings};
+use rce_output::metrics::{self, ExpositionFormat};
 
 use crate::common::analyzed_replies::{analyze_replies, samples};
 use crate::common::samples::Samples;

@@ -4,10 +4,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use redis_cluster_exporter::model::cluster_nodes::Role;
-use redis_cluster_exporter::model::cluster_view::Member;
-use redis_cluster_exporter::model::migration::OpenMigration;
-use redis_cluster_exporter::poll_result::PollResult;
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::cluster_nodes::Role;
+use rce_cluster::model::cluster_view::Member;
+use rce_cluster::model::migration::OpenMigration;
 use serde_json::Value;
 
 use super::poll_once;

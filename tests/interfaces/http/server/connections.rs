@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use redis_cluster_exporter::http::ConnectionLimits;
+use rce_daemon::http::ConnectionLimits;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpSocket, TcpStream};
 use tokio::time::{sleep, timeout};

@@ -1,7 +1,7 @@
 //! Valid and invalid files, and their errors.
 
-use redis_cluster_exporter::config::web_config::{WebConfig, read};
-use redis_cluster_exporter::config::{self, ConfigErrors, Sources};
+use rce_polling::config::web_config::{WebConfig, read};
+use rce_polling::config::{self, ConfigErrors, Sources};
 
 use crate::common::authority::Authority;
 

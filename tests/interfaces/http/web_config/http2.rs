@@ -9,7 +9,7 @@ use axum::http::{Request, response};
 use bytes::Bytes;
 use h2::RecvStream;
 use h2::client::{Builder, SendRequest};
-use redis_cluster_exporter::http::ConnectionLimits;
+use rce_daemon::http::ConnectionLimits;
 use rustls::pki_types::ServerName;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use axum::http::StatusCode;
 use h2::client::Builder;
-use redis_cluster_exporter::http::ConnectionLimits;
+use rce_daemon::http::ConnectionLimits;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, ReadHalf, WriteHalf, split};
 use tokio::net::TcpStream;
 use tokio::time::{sleep, timeout};

@@ -17,8 +17,8 @@ use tokio_rustls::TlsConnector;
 
 use crate::common::authority::Authority;
 use crate::common::web::{Answer, HANGS, HOUR, Server, answer, limits, start_with_web_config};
-use redis_cluster_exporter::config::tls_files::crypto_provider;
-use redis_cluster_exporter::http::ConnectionLimits;
+use rce_daemon::http::ConnectionLimits;
+use rce_polling::config::tls_files::crypto_provider;
 
 /// Starts a server with a certificate of this authority, and `more` in `tls_server_config`.
 pub(crate) async fn serve(authority: &Authority, more: &str) -> Server {

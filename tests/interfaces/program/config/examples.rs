@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use redis_cluster_exporter::model::service::{SERVICES, Service};
+use rce_cluster::model::service::{SERVICES, Service};
 
 use super::{bad, from_file, from_seeds, good, without_file_name};
 

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
-use redis_cluster_exporter::poll_result::PollResult;
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::cluster_nodes::FailureFlag;
 use serde_json::{Value, json};
 
 use super::alertmanager::Alertmanager;

@@ -13,7 +13,6 @@ const UNITS: [&str; 12] = ["%", "B", "kB", "MB", "GB", "µs", "ms", "s", "min", 
 
 /// What the brief report depends on besides the results.
 #[derive(Clone, Debug)]
-#[doc(hidden)]
 pub struct BriefOptions {
     /// The options that the brief report shares with the whole report.
     pub text: TextOptions,

@@ -1,7 +1,7 @@
 //! Fewer keys are no loss if their holder has all writes, and a person decides on every restore.
 
+use rce_cluster::model::cluster_nodes::FailureFlag;
 use rce_diagnosis::advice::{Causes, Reader};
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
 
 use super::{
     ABSENCES, Change, OLD_HISTORY, START, delete, filled, fork, is_rescued, play, restart, with_history,

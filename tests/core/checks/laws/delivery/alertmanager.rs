@@ -2,9 +2,9 @@
 
 use std::sync::LazyLock;
 
-use redis_cluster_exporter::checks::CHECKS;
-use redis_cluster_exporter::generated::{alert_name, alertmanager_example};
-use redis_cluster_exporter::model::alert::Alert;
+use rce_analysis::alerts::Alert;
+use rce_diagnosis::checks::CHECKS;
+use rce_output::generators::{alert_name, alertmanager_example};
 use serde_json::Value;
 
 struct InhibitRule {

@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use proptest::prelude::*;
 use proptest::sample::{Index, select};
-use redis_cluster_exporter::checks::{CHECKS, Check};
-use redis_cluster_exporter::model::finding::{Finding, Severity, Subject};
-use redis_cluster_exporter::model::time::MonotonicTime;
+use rce_cluster::model::finding::{Finding, Severity, Subject};
+use rce_cluster::model::time::MonotonicTime;
+use rce_diagnosis::checks::{CHECKS, Check};
 
 /// Seconds between two polls.
 pub(super) const INTERVAL: u64 = 10;

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use redis_cluster_exporter::commands::Replies;
-use redis_cluster_exporter::model::address::{Address, Target};
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
-use redis_cluster_exporter::model::errors::QueryError;
+use rce_cluster::commands::Replies;
+use rce_cluster::model::address::{Address, Target};
+use rce_cluster::model::cluster_nodes::FailureFlag;
+use rce_cluster::model::errors::QueryError;
 
 use super::{later, seed, target, watch};
 use crate::common::scenario::{Analyzer, commands, evidence};

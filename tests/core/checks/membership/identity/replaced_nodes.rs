@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use redis_cluster_exporter::model::address::{Address, Target};
-use redis_cluster_exporter::model::cluster_nodes::NodeId;
-use redis_cluster_exporter::model::cluster_view::Member;
+use rce_cluster::model::address::{Address, Target};
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::Member;
 
 use super::{later, member_count, replies_of, seed, target, two_clusters, watch};
 use crate::common::scenario::Analyzer;

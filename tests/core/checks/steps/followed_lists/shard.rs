@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use redis_cluster_exporter::advice::MarkedStep;
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
-use redis_cluster_exporter::operations::arguments::Operation;
-use redis_cluster_exporter::poll_result::PollResult;
+use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::cluster_nodes::FailureFlag;
+use rce_diagnosis::advice::MarkedStep;
+use rce_diagnosis::operations::arguments::Operation;
 
 use crate::checks::polls::on_all;
 use crate::checks::timeline::{restarted, with_keys};
