@@ -32,7 +32,7 @@ pub use framework::context::Context;
 pub use framework::note::{NOTE_CODES, Note};
 pub use framework::paste_use::{Clearing, ClusterStateUse, Reads};
 pub(crate) use framework::prelude;
-pub(crate) use framework::redis_cli::guard_user_placeholder;
+pub use framework::redis_cli::guard_user_placeholder;
 pub use framework::redis_cli::{format_redis_cli, format_redis_cli_cluster};
 pub use framework::row::{
     AlertRules, Check, CheckSettings, ExtraQuery, POLL_JITTER, RequiredReplies, Symptom, UncountedHarm,

@@ -68,9 +68,10 @@ fn list_acl_rules(since: &[&str]) -> Vec<&'static str> {
     rules
 }
 
+/// The password is a placeholder of two words, so that a server refuses a line that is pasted unchanged.
 fn format_acl_line(rules: &[&str]) -> String {
     format!(
-        "ACL SETUSER monitor on >PASSWORD resetkeys resetchannels -@all {} {CLIENT_NAME_RULE}",
+        "ACL SETUSER monitor on >YOUR PASSWORD resetkeys resetchannels -@all {} {CLIENT_NAME_RULE}",
         rules.join(" ")
     )
 }

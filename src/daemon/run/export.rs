@@ -132,6 +132,7 @@ fn keep_listen_address(sources: &Sources, config: &Config, earlier: &EarlierFile
 fn render_acl() -> String {
     let mut text = format!(
         "# Run one line for your version in redis-cli on every node, then CONFIG REWRITE or ACL SAVE.\n\
+         # Replace the two words YOUR PASSWORD with a password of your choice.\n\
          # `redis-cluster-exporter access` explains each permission.\n\
          #\n\
          # Warning: {CONFIG_GET_WARNING}.\n\

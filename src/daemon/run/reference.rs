@@ -13,7 +13,7 @@ use rce_polling::config::{self, Cluster, Config, ConfigErrors, Sources};
 use rce_polling::poll::analysis_settings;
 
 /// The warning before the commands that create the exporter's ACL user, shown if they name the user of the configuration.
-const CAUTION_FOR_OWN_USER: &str = "Caution: The commands with PASSWORD name the user of your configuration, and take all other permissions \
+const CAUTION_FOR_OWN_USER: &str = "Caution: The commands with a password name the user of your configuration, and take all other permissions \
                                     from it. Do not run them if an application or a person has the same user.";
 
 /// Converts Markdown to plain text if standard output is a terminal. Otherwise it returns the Markdown unchanged.

@@ -8,8 +8,8 @@ use rce_cluster::model::finding::{Finding, Placeholder};
 use crate::common::recommended_commands::{CHANGING, HARMLESS};
 
 /// Placeholders that only the reader can fill in: a server that does not exist yet, a backup, a file, a choice.
-const FILLED_IN_BY_READER: &str =
-    "BACKUP_HOST BACKUP_PORT CLIENT_ID FILE GROUP KEY NEW_HOST NEW_PORT PID RULES USER";
+pub(crate) const FILLED_IN_BY_READER: &str =
+    "BACKUP_HOST BACKUP_PORT CLIENT_ID FILE GROUP KEY NEW_HOST NEW_PORT PID RULES USER YOUR";
 
 /// Words in capitals that are no placeholders: abbreviations, arguments of commands, and a part of the hostile names.
 const NO_PLACEHOLDERS: &str = "ACL ALL AOF ASYNC AWS CA CLUSTER CONT COPY CPU DELSLOTS DNS EVALSHA FAIL ID IP MARK MEET MIGRATING MTU \

@@ -9,8 +9,7 @@ use super::blocks::{replace_block, table};
 
 /// The document with current ACL commands and table.
 pub(crate) fn update(document: &str) -> String {
-    let mut text =
-        replace_block(document, "## Create the user on all nodes at once", &shell_commands("'>PASSWORD'"));
+    let mut text = replace_block(document, "## Create the user on all nodes at once", &shell_commands());
 
     for (servers, since) in ACL_SERVERS {
         let block = format!("```\n{}\n```", acl_line(since));
@@ -45,12 +44,13 @@ pub(crate) fn update_watched_keys(document: &str) -> String {
 
 /// The first page of the manual with a current command. Its reader has the password in a file.
 pub(crate) fn update_first_steps(document: &str) -> String {
-    replace_block(document, "### Add the user to all nodes", &shell_commands("\">$(cat password)\""))
+    let commands = shell_commands().replacen('\n', "\nMONITOR_PASSWORD=$(cat password)\n", 1);
+    replace_block(document, "### Add the user to all nodes", &commands)
 }
 
 /// Creates the user with `redis-cli --cluster call`. That takes words that begin with a minus for its own options, so the rules
-/// start from `reset` instead of `-@all`.
-fn shell_commands(password: &str) -> String {
+/// start from `reset` instead of `-@all`. The shell refuses the command while the password is empty.
+fn shell_commands() -> String {
     let (_, redis_7_0) = ACL_SERVERS[1];
     let line = acl_line(redis_7_0);
     let (_, rules) = line.split_once(" -@all ").expect("rules after -@all");
@@ -61,7 +61,7 @@ fn shell_commands(password: &str) -> String {
 
     format!(
         "```sh\n\
-         redis-cli --cluster call 10.0.0.1:6379 ACL SETUSER monitor reset on {password} resetchannels \\\n  {}\n\
+         redis-cli --cluster call 10.0.0.1:6379 ACL SETUSER monitor reset on \">${{MONITOR_PASSWORD:?}}\" resetchannels \\\n  {}\n\
          redis-cli --cluster call 10.0.0.1:6379 CONFIG REWRITE  # or ACL SAVE, if the servers have an aclfile\n```",
         rules.join(" \\\n  ")
     )

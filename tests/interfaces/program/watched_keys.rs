@@ -148,7 +148,7 @@ fn access_warns_before_it_resets_the_configured_user_and_prints_no_password() {
     let in_seed = print_page("redis://hunter2@127.0.0.1:1", "password: secret");
     let same = print_page("127.0.0.1:1", "username: hunter2, password: hunter2");
 
-    assert!(named.lines().next().unwrap().contains("Caution: The commands with PASSWORD"), "{named}");
+    assert!(named.lines().next().unwrap().contains("Caution: The commands with a password"), "{named}");
     for page in [in_seed, same] {
         assert!(page.contains("may be a password"), "{page}");
         assert!(!page.contains("hunter2"), "{page}");

@@ -11,7 +11,7 @@ use crate::common::real_servers::{Cluster, available, cli, server};
 pub(crate) fn add_monitor(cluster: &Cluster) -> &'static str {
     let mut taken = None;
     for (servers, since) in ACL_SERVERS {
-        let line = acl_line(since).replace(">PASSWORD", ">pw");
+        let line = acl_line(since).replace(">YOUR PASSWORD", ">pw");
         let words: Vec<_> = line.split_whitespace().collect();
         let is_accepted = cluster.nodes().iter().all(|node| cluster.cli(node, &words) == "OK");
         if is_accepted {

@@ -61,7 +61,7 @@ pub(crate) const PLAYS: [(&str, Play); 9] = [
 pub(crate) fn create_user(cluster: &Cluster, password: &str) {
     let mut accepted = None;
     for (_, since) in ACL_SERVERS.iter().rev() {
-        let line = acl_line(since).replace(">PASSWORD", &format!(">{password}"));
+        let line = acl_line(since).replace(">YOUR PASSWORD", &format!(">{password}"));
         let reply = cluster.cli(cluster.primary(0), &Vec::from_iter(line.split_whitespace()));
         if reply == "OK" {
             accepted = Some(line);

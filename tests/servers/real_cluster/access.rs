@@ -157,7 +157,7 @@ fn healthy_cluster_has_no_note_with_the_newest_acl_line_that_its_servers_accept(
         return;
     }
     let cluster = Cluster::of(3, 1).boot();
-    let lines = ACL_SERVERS.map(|(_, since)| acl_line(since).replace(">PASSWORD", ">pw"));
+    let lines = ACL_SERVERS.map(|(_, since)| acl_line(since).replace(">YOUR PASSWORD", ">pw"));
     let mut accepted = None;
     for line in lines.iter().rev() {
         let words = Vec::from_iter(line.split(' '));

@@ -17,7 +17,7 @@ pub(super) fn run(arguments: &[&str]) -> (Option<i32>, String) {
 
 /// Creates the user on all nodes, with the newest line of `access` that the servers accept.
 pub(super) fn create_user(cluster: &Cluster, has_config_get: bool) {
-    let text = run(&["access"]).1.replace(">PASSWORD", ">pw");
+    let text = run(&["access"]).1.replace(">YOUR PASSWORD", ">pw");
     let lines = text.lines().rev().filter(|line| line.starts_with("ACL SETUSER monitor on"));
     let lines = lines.filter(|line| line.contains("+config|get") == has_config_get);
 

@@ -31,7 +31,7 @@ fn read_user(text: &str, path: &str) -> String {
 fn recipes_have_the_generated_rules() {
     for (text, path, servers) in RECIPES {
         let (_, since) = ACL_SERVERS.into_iter().find(|(name, _)| *name == servers).unwrap();
-        let generated = acl_line(since).replace("ACL SETUSER", "user").replace(">PASSWORD", "#HASH");
+        let generated = acl_line(since).replace("ACL SETUSER", "user").replace(">YOUR PASSWORD", "#HASH");
         assert_eq!(read_user(text, path), generated);
     }
 }

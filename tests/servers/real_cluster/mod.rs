@@ -22,6 +22,7 @@ mod nodes_differ;
 mod open_files;
 mod paused_writes;
 mod pings;
+mod placeholders;
 mod printed_commands;
 mod prometheus;
 mod reload;

@@ -22,7 +22,7 @@ def find_acl_command(binary: str, server: str) -> list[str]:
     found = re.search(rf"^### {ACL_HEADINGS[server]}.*\n+```\n(ACL SETUSER monitor .*)", lab.run(binary, "access"), re.M)
     if not found:
         raise LookupError(f"`access` prints no ACL command under the heading {ACL_HEADINGS[server]}")
-    return found[1].replace("PASSWORD", lab.PASSWORD).split()
+    return found[1].replace("YOUR PASSWORD", lab.PASSWORD).split()
 
 
 def configure(node: lab.Node, acl_command: list[str]) -> None:

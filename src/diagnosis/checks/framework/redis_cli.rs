@@ -41,6 +41,6 @@ pub fn format_redis_cli_cluster(
 
 /// Changes the placeholder in `ACL SETUSER USER` to `'USER name'`. If the reader forgets to replace it, the server refuses the command,
 /// because a user name must not contain a space. With plain `USER`, it would create a user of that name and reply `OK`.
-pub(crate) fn guard_user_placeholder(command: &str) -> String {
+pub fn guard_user_placeholder(command: &str) -> String {
     command.replace("ACL SETUSER USER ", "ACL SETUSER 'USER name' ")
 }
