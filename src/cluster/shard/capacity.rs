@@ -146,7 +146,9 @@ fn find_lack_of_memory(view: &ClusterView, replica: &Member, primary: Option<&Me
     let as_usual = MemoryUse { eviction: usual.unwrap_or(own).eviction, ..own };
     let has_other_policy = own.is_full()
         && (own.can_evict(), own.refuses_when_full()) != (as_usual.can_evict(), as_usual.refuses_when_full());
-    if !own.is_overfull(usual) && !has_other_policy {
+    // A replica can need far more memory than its primary, and so exceed even the limit that both have.
+    let is_overfull = own.is_overfull(usual) || own.is_overfull(None);
+    if !is_overfull && !has_other_policy {
         return None;
     }
 
