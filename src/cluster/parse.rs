@@ -25,6 +25,7 @@ pub use cache::ParseCache;
 pub use client_list::parse_redirected_clients;
 pub use cluster_nodes::{parse_node_row, parse_single_table};
 pub use scalars::{is_slot_range, parse_slot_range};
+pub use slot_migrations::parse_atomic_imports;
 use slot_migrations::{REDIS, VALKEY, parse_log};
 pub use slot_stats::parse_slot_stats;
 pub use slow_log::parse_slow_log;

@@ -4,12 +4,14 @@
 pub mod arguments;
 pub mod decision;
 pub mod holds;
+pub mod huge_keys;
 pub mod key_access;
 pub mod managed;
 pub mod node_selection;
 pub mod nodes;
 pub mod origin;
 pub mod rejoin;
+pub mod reply_room;
 pub mod restarts;
 pub mod room;
 pub mod routes;

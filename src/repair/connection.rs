@@ -29,6 +29,9 @@ const REPLY_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a server may be silent while it works on a huge key.
 pub(super) const LONG_REPLY_TIMEOUT: Duration = Duration::from_secs(120);
 
+/// The most connections that an operation opens at once.
+pub(super) const OPEN_CONNECTIONS: usize = 64;
+
 /// Bytes that are read or written at once.
 const CHUNK: usize = 64 << 10;
 

@@ -16,6 +16,9 @@ pub(super) enum RepairError {
     /// The operation would not be safe, or an argument names no node.
     #[error("Refused: {0}")]
     Refused(#[from] Refusal),
+    /// The keys of a server cannot be read completely and without harm, so only its own file can preserve them.
+    #[error("Refused: {0}")]
+    NeedsOwnFile(Refusal),
     /// The person has not agreed.
     #[error("Cancelled.")]
     Cancelled,
@@ -73,6 +76,15 @@ impl RepairError {
     /// Whether a server has replied with this error code.
     pub(super) fn has_code(&self, wanted: &str) -> bool {
         matches!(self, Self::ErrorReply { code, .. } if code == wanted)
+    }
+
+    /// Whether a server denies a command to this login, or does not have it.
+    pub(super) fn is_unavailable(&self) -> bool {
+        match self {
+            Self::Denied { .. } => true,
+            Self::ErrorReply { code, text, .. } => QueryError::is_unsupported_reply(code, text),
+            _ => false,
+        }
     }
 
     pub(super) fn exit_code(&self) -> u8 {

@@ -245,7 +245,7 @@ async fn run_operation(session: &mut Session, command: &Repair) -> Result<()> {
         Operation::Set(arguments) => topology::set::run(session, arguments).await,
         Operation::Forget(arguments) => topology::membership::run_forget(session, arguments).await,
         Operation::Meet(arguments) => topology::membership::run_meet(session, arguments).await,
-        Operation::Resync(arguments) => topology::membership::run_resync(session, arguments).await,
+        Operation::Resync(arguments) => topology::resync::run(session, arguments).await,
         Operation::CopyFunctions(arguments) => topology::functions::run(session, arguments).await,
         Operation::Wait(arguments) => wait::run(session, arguments).await,
     }

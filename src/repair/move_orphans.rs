@@ -3,13 +3,15 @@
 use std::collections::BTreeSet;
 
 use super::connection::Connection;
+use super::disks::TEST_DISK;
 use super::error::{RepairError, Result};
 use super::key_file::batch::Batch;
 use super::keys::foreign_keys::{
     ForeignKeys, count_foreign_keys, count_keys_in, import_foreign_slots, refuse_unowned,
 };
+use super::keys::reads::{KEY, call_for_keys};
 use super::keys::restorer::Restorer;
-use super::keys::scanner::{KeyScanner, call_for_keys};
+use super::keys::scanner::KeyScanner;
 use super::restore;
 use super::session::Session;
 use rce_cluster::model::cluster_nodes::{ClusterNodes, NodeId};
@@ -71,7 +73,7 @@ pub(super) async fn run(session: &mut Session, arguments: &MoveOrphans) -> Resul
     session.add_marks(&node, &orphans.abandoned);
     check_owners(session, id, &slots)?;
 
-    let mut scanner = KeyScanner::new(orphans.server, &orphans.info, session.terminal);
+    let mut scanner = KeyScanner::open(session, orphans.server, &orphans.info).await?;
     scanner.importing = slots.clone();
     scanner.reads_only_importing = true;
     let mut restorer = Restorer::start(session).await?;
@@ -81,7 +83,7 @@ pub(super) async fn run(session: &mut Session, arguments: &MoveOrphans) -> Resul
             let names = copy_batch(session, &mut restorer, &batch, id, &origin, &mut obstacle).await?;
             // If the node has become the owner of a slot meanwhile, UNLINK would delete the only copy of a key.
             check_owners(session, id, &slots)?;
-            call_for_keys(&mut scanner.server, &[&["UNLINK"]], &names, &slots).await?;
+            call_for_keys(&mut scanner.server, &[&["UNLINK", KEY]], &names, &slots).await?;
         }
     }
 
@@ -122,6 +124,7 @@ fn announce(session: &Session, orphans: &Orphans, backup: Option<String>) -> Ann
     let node = &orphans.server.target;
     let keys = format_keys(orphans.keys);
     let announcement = Announcement::new(format!("Move {keys} from {node} to the owners of the slots."))
+        .send(node, TEST_DISK.join(" "))
         .send(node, "CLUSTER SETSLOT SLOT IMPORTING OWNER, then SCAN and DUMP");
     let announcement = restore::announce(announcement, &session.view, &format!("the {keys} of {node}")).send(
         node,

@@ -1,7 +1,7 @@
 //! Packs commands, and records whether one of them can change a server.
 
 /// The commands that change nothing. Any other one needs the consent of the person.
-const READS: [&[&str]; 26] = [
+const READS: &[&[&str]] = &[
     &["EXISTS"],
     &["DUMP"],
     &["PEXPIRETIME"],
@@ -10,11 +10,13 @@ const READS: [&[&str]; 26] = [
     &["PTTL"],
     &["CLUSTER", "COUNTKEYSINSLOT"],
     &["CLUSTER", "GETKEYSINSLOT"],
+    &["CLUSTER", "GETSLOTMIGRATIONS"],
     &["CLUSTER", "INFO"],
     &["CLUSTER", "MYID"],
     &["CLUSTER", "NODES"],
     &["CLIENT", "INFO"],
     &["CLIENT", "LIST"],
+    &["CLIENT", "NO-TOUCH"],
     &["CONFIG", "GET"],
     &["FUNCTION", "DUMP"],
     &["FUNCTION", "LIST"],
@@ -27,6 +29,7 @@ const READS: [&[&str]; 26] = [
     &["SCAN"],
     &["SELECT"],
     &["TIME"],
+    &["TYPE"],
     &["WAIT"],
 ];
 

@@ -39,6 +39,10 @@ pub(super) async fn run(session: &mut Session, arguments: &Rejoin) -> Result<()>
     let mut files = Files::new(&arguments);
     let result = bring_back(session, &mut files).await;
 
+    if matches!(result, Err(RepairError::NeedsOwnFile(_))) {
+        show_way_through_own_files(session, &files);
+    }
+
     let has_not_begun = result.as_ref().is_err_and(|error| {
         error.needs_other_login()
             || matches!(error, RepairError::Cancelled | RepairError::Invalid(_))
@@ -55,6 +59,16 @@ pub(super) async fn run(session: &mut Session, arguments: &Rejoin) -> Result<()>
     let Some(text) = missed_keys else { return left };
     session.set_way_forward([]);
     Err(RepairError::Failed(text))
+}
+
+/// Makes the run end with the steps for all nodes that wait at its holds and are not saved. The holds stay.
+fn show_way_through_own_files(session: &mut Session, files: &Files<'_>) {
+    let view = &session.view;
+    let name = |node: &Member| session.write_address(node).unwrap_or_else(|| node.id.to_string());
+    let waiting = list_endangered_nodes(view, &files.holders);
+    let nodes = Vec::from_iter(waiting.into_iter().filter(|node| !files.saved.contains(&node.id)).map(name));
+    let holders = Vec::from_iter(files.holders.iter().map(|holder| session.write_target(holder)));
+    save::own_file::show_way(session, &nodes, &holders);
 }
 
 /// Saves and restores the endangered keys, ends the holds, and waits until the node of the call and all saved nodes have synced.
@@ -366,7 +380,12 @@ async fn announce(
     let holders = Vec::from_iter(held.iter().map(|(holder, _)| holder.clone()));
     let endangered = list_endangered_nodes(&session.view, &holders);
     for node in &endangered {
-        announcement = save::announce(announcement, &mut session.connect_to(node.id).await?).await?;
+        let mut server = session.connect_to(node.id).await?;
+        // Any other run sets the missing holds before it refuses a save.
+        if session.terminal.is_dry_run {
+            save::check_in_advance(session, &server.target).await?;
+        }
+        announcement = save::announce(announcement, &mut server).await?;
     }
     if file.is_some() && !arguments.no_restore {
         let keys = format_keys(endangered.iter().filter_map(|node| node.keys()).sum());

@@ -3,15 +3,18 @@
 mod if_lost;
 mod merge;
 
+use std::cmp::Reverse;
 use std::io::{self, IsTerminal};
 use std::os::fd::AsFd;
 use std::os::unix::fs::FileTypeExt;
 use std::path::Path;
 
+use itertools::Itertools;
+
 use super::connection::{Connection, Consent};
 use super::earlier_file::{find_predecessor, record_complete_restore, record_restore};
 use super::error::{RepairError, Result};
-use super::key_file::batch::Batch;
+use super::key_file::batch::{Batch, HugeKey, quote_key};
 use super::key_file::file_reader::{Contents, KeyReader};
 use super::keys::missing::{count_missing_in_file, count_missing_on_server, describe_missing};
 use super::keys::restorer::{Restorer, Tally};
@@ -24,9 +27,11 @@ use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::formats::{format_keys, format_seconds};
 use rce_cluster::model::slots::{SlotSet, compute_slot};
 use rce_diagnosis::operations::arguments::Restore;
-use rce_diagnosis::operations::decision::Announcement;
-use rce_diagnosis::operations::key_access::{BATCH_BYTES, list_databases};
+use rce_diagnosis::operations::decision::{Announcement, Harm};
+use rce_diagnosis::operations::huge_keys::find_pause;
+use rce_diagnosis::operations::key_access::list_databases;
 use rce_diagnosis::operations::nodes::parse_target;
+use rce_diagnosis::operations::reply_room::BATCH_BYTES;
 use rce_diagnosis::operations::routes::list_owners_awaiting_coverage;
 use rce_diagnosis::operations::server_state::{Reliance, count_keys};
 use rce_diagnosis::operations::topology::set::FULL_COVERAGE;
@@ -35,6 +40,9 @@ use rce_polling::system_clock::wall_time;
 /// The message for a person who wants to restore a file that no step has written.
 const NO_FILE: &str = "there is no such file. To restore from a copied data directory, load it into a temporary server, and give the \
     HOST:PORT of that server in place of the file.";
+
+/// The most huge keys that an announcement names.
+const NAMED_KEYS: usize = 5;
 
 enum Source<'a> {
     File(&'a mut KeyReader),
@@ -178,7 +186,7 @@ async fn confirm_file(session: &mut Session, name: &str, contents: &Contents) ->
         None => ("Restore the keys of the input that the cluster lacks.".to_owned(), "the keys".to_owned()),
     };
     let Some(origin) = &contents.origin else {
-        return confirm(session, Announcement::new(summary), &subject).await;
+        return confirm(session, Announcement::new(summary), &subject, &contents.huge_keys).await;
     };
 
     let age = format_seconds(wall_time().seconds_since(origin.saved_at()).max(0.0).round());
@@ -193,14 +201,37 @@ async fn confirm_file(session: &mut Session, name: &str, contents: &Contents) ->
         }
         announcement = announcement.risk(merge);
     }
-    confirm(session, announcement, &format!("{subject} of {}", origin.server)).await
+    confirm(session, announcement, &format!("{subject} of {}", origin.server), &contents.huge_keys).await
 }
 
-async fn confirm(session: &mut Session, announcement: Announcement, keys: &str) -> Result<()> {
-    if session.confirm(&announce(announcement, &session.view, keys)).await? {
+async fn confirm(
+    session: &mut Session,
+    announcement: Announcement,
+    keys: &str,
+    huge: &[HugeKey],
+) -> Result<()> {
+    let mut announcement = announce(announcement, &session.view, keys);
+    let longest_first = huge.iter().sorted_by_key(|key| Reverse(key.size.estimate_seconds()));
+    announcement
+        .cautions
+        .extend(longest_first.filter_map(|key| describe_pause(session, key)).take(NAMED_KEYS));
+
+    if session.confirm(&announcement).await? {
         session.reach_cluster().await?;
     }
     Ok(())
+}
+
+/// Describes what a huge key does to the owner of its slot. A risk refuses only that key, so that the other keys are restored.
+fn describe_pause(session: &Session, key: &HugeKey) -> Option<String> {
+    let slot = compute_slot(&key.name);
+    let owner = session.view.owners().find(|owner| owner.slots.contains(slot))?;
+    match find_pause(&session.view, owner.replies_at()?, &quote_key(&key.name), key.size)? {
+        Harm::Risk(text) if !session.terminal.accepts_risk => {
+            Some(format!("{text} So it is left out, and the way forward shows how to restore it."))
+        }
+        Harm::Risk(text) | Harm::Caution(text) => Some(text),
+    }
 }
 
 async fn open_standard_input() -> Result<KeyReader> {
@@ -288,9 +319,15 @@ async fn restore_server(session: &mut Session, target: &Target, arguments: &Rest
     session.print(format!("{}.", describe_missing(missing, keys)));
 
     let summary = format!("Restore the keys of {target} that the cluster lacks.");
-    confirm(session, Announcement::new(summary), &format!("the {} of {target}", format_keys(keys))).await?;
+    let subject = format!("the {} of {target}", format_keys(keys));
+    let mut scanner = KeyScanner::open(session, server, info).await?;
+    let huge_keys = if session.terminal.can_stop_at_announcement() {
+        scanner.list_huge_keys().await?
+    } else {
+        Vec::new()
+    };
+    confirm(session, Announcement::new(summary), &subject, &huge_keys).await?;
 
-    let mut scanner = KeyScanner::new(server, info, session.terminal);
     let libraries = scanner.read_libraries(info).await?;
     let restorer = Restorer::start(session).await?;
     let _permit = session.reserve_transfer().await;

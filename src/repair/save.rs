@@ -1,45 +1,51 @@
 //! The operation `save` with a file: copies the keys of a running node.
 
+pub(super) mod own_file;
+
 use std::path::Path;
-use std::time::Duration;
 
 use super::connection::Connection;
-use super::disks::require_working_disk;
+use super::disks::TEST_DISK;
 use super::earlier_file::{EarlierFile, give_name_to_newer, is_completely_restored, require_similar_size};
 use super::error::{RepairError, Result};
 use super::key_file::batch::describe_vanished;
 use super::key_file::file_writer::{KeyWriter, is_file_of_save, name_with_time};
-use super::keys::claims::{Claims, fail_for_change};
 use super::keys::foreign_keys::{count_foreign_keys, import_foreign_slots};
 use super::keys::scanner::KeyScanner;
-use super::save_on_server::keep_hidden_keys;
 use super::session::Session;
 use super::terminal::Progress;
+use own_file::{refer_to_own_file, require_readable_keys, show_way};
 use rce_cluster::model::address::Target;
-use rce_cluster::model::cluster_nodes::ClusterNodes;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::formats::format_keys;
 use rce_cluster::model::info::Info;
 use rce_cluster::model::slots::SlotSet;
 use rce_diagnosis::operations::decision::Announcement;
-use rce_diagnosis::operations::key_access::{find_assigned_slots, find_importing_slots, find_readable_slots};
+use rce_diagnosis::operations::key_access::{
+    find_assigned_slots, find_importing_slots, find_readable_slots, list_databases,
+};
 use rce_diagnosis::operations::rejoin::is_outdated_primary;
 use rce_diagnosis::operations::server_state::{Reliance, count_keys};
 
-/// The setting with which a node serves reads although some slots have no owner in its table.
-const READS_WHEN_DOWN: &str = "cluster-allow-reads-when-down";
+/// The errors with which a node refuses all reads until [`allow_reads`].
+const REFUSED_READS: [&str; 2] = ["CLUSTERDOWN", "MASTERDOWN"];
 
-/// How the keys in the slots of a node are read.
-#[derive(Default)]
-struct SlotAccess {
-    /// The slots whose keys the node lets a client read. `importing` has the slots among them that need `ASKING`.
-    readable: SlotSet,
-    importing: SlotSet,
-    /// The other slots with keys.
-    claims: Option<Claims>,
+/// The numbers of keys in a finished save.
+pub(super) struct Copied {
+    /// The keys that the server counted at the start.
+    counted: u64,
+    pub(super) saved: u64,
 }
 
 pub(super) async fn run(session: &mut Session, node: &str, path: &Path) -> Result<()> {
+    let result = save_to_file(session, node, path).await;
+    if matches!(result, Err(RepairError::NeedsOwnFile(_))) {
+        show_way(session, &[node.to_owned()], &[]);
+    }
+    result
+}
+
+async fn save_to_file(session: &mut Session, node: &str, path: &Path) -> Result<()> {
     let [save, restore] = session.write_streams(node, path);
     let way_out = format!(
         "Choose another path, or use standard output.{}\n{save}\nWhen the keys are to be restored, run:\n{restore}",
@@ -57,6 +63,9 @@ pub(super) async fn run(session: &mut Session, node: &str, path: &Path) -> Resul
     let info = server.read_info().await?;
     let announced = count_keys(&info);
     session.watch(&target, Reliance::RoleAndKeys).await?;
+    if session.terminal.can_stop_at_announcement() {
+        check_in_advance(session, &target).await?;
+    }
 
     let mut announcement =
         Announcement::new(format!("Copy the {} of {target} to {}.", format_keys(announced), file.name));
@@ -83,7 +92,7 @@ pub(super) async fn run(session: &mut Session, node: &str, path: &Path) -> Resul
     let mut server = session.connect(&target).await?;
     let info = server.read_info().await?;
     let mut file = file.with_origin(&session.read_origin(&mut server, &info).await?);
-    let keys = copy_keys(session, &target, &mut file).await?;
+    let Copied { counted, saved: keys } = copy_keys(session, &target, &mut file).await?;
     file.finish().await?;
 
     if let Some(newer) = newer {
@@ -107,7 +116,7 @@ pub(super) async fn run(session: &mut Session, node: &str, path: &Path) -> Resul
             "Saved {} of {target} to {}.{} Later writes are not in it.",
             format_keys(keys),
             file.name,
-            describe_vanished(announced, keys)
+            describe_vanished(counted, keys)
         ),
     });
     Ok(())
@@ -148,183 +157,126 @@ pub(super) async fn announce(
             .caution(format!("Clients can read outdated values from {} until it is saved.", server.target));
     }
 
-    if info.text("cluster_enabled") == Some("1") {
-        announcement = match announce_foreign_keys(announcement.clone(), server, &info).await {
-            // A replica with `replica-serve-stale-data no` refuses to count its keys, so the announcement can only state what may
-            // happen.
-            Err(error) if error.has_code("MASTERDOWN") => announcement
-                .note(format!("If {} has keys of other shards, a script claims their slots.", server.target)),
-            result => result?,
-        };
+    if info.text("cluster_enabled") == Some("1") && info.text("role") == Some("master") {
+        let table = server.read_table().await?;
+        if let keys @ 1.. = count_foreign_keys(server, &info, &table).await?.keys {
+            let keys = format_keys(keys);
+            let marks =
+                format!("CLUSTER SETSLOT SLOT IMPORTING OWNER until the end, for {keys} in foreign slots");
+            announcement = announcement.send(&server.target, TEST_DISK.join(" ")).send(&server.target, marks);
+        }
     }
 
     Ok(announcement
         .send(&server.target, "SCAN, and for each key: MEMORY USAGE, DUMP, and its time of expiry"))
 }
 
-/// Adds the commands that read the keys in slots which the shard of a node does not own.
-async fn announce_foreign_keys(
-    mut announcement: Announcement,
-    server: &mut Connection,
-    info: &Info,
-) -> Result<Announcement> {
-    let target = server.target.clone();
-    let table = server.read_table().await?;
-    let foreign = count_foreign_keys(server, info, &table).await?;
-    let is_replica = info.text("role") != Some("master");
-
-    let has_other_owner =
-        foreign.slots.is_empty() || !foreign.slots.is_disjoint(&find_assigned_slots(&table));
-    if !is_replica && foreign.keys > 0 && has_other_owner {
-        let keys = format_keys(foreign.keys);
-        let command =
-            format!("CLUSTER SETSLOT SLOT IMPORTING OWNER until the end, for {keys} in foreign slots");
-        announcement = announcement.send(&target, command);
-    }
-
-    let Some(claims) = Claims::find(server, info, &table, &foreign).await? else { return Ok(announcement) };
-    if claims.is_hiding_replica() {
-        announcement = announcement
-            .send(&target, "in one script, to list hidden keys: CLUSTER REPLICATE OWNER, and CLUSTER REPLICATE PRIMARY again")
-            .send(&target, "BGREWRITEAOF, only if it writes no AOF and hides keys in slots without an owner");
-    }
-    if is_replica && has_other_owner {
-        if !list_needed_settings(server, info).await?.contains(&READS_WHEN_DOWN) {
-            announcement = announcement.send(&target, format!("CONFIG SET {READS_WHEN_DOWN} yes"));
+/// Finds the reasons to refuse a save that show without any change of the server. The save itself looks for them again.
+pub(super) async fn check_in_advance(session: &Session, target: &Target) -> Result<()> {
+    let check = async {
+        let mut server = session.connect(target).await?;
+        let info = server.read_info().await?;
+        let mut importing = SlotSet::new();
+        if info.text("cluster_enabled") == Some("1") {
+            let table = server.read_table().await?;
+            require_readable_keys(&mut server, &info, &table).await?;
+            importing = find_importing_slots(&table);
         }
-        announcement = announcement
-            .caution(format!("{target} does not know the owners of some slots until their next ping."));
+
+        let mut scanner = KeyScanner::open(session, server, &info).await?;
+        scanner.importing = importing;
+        scanner.require_room().await.map_err(refer_to_own_file)
+    };
+
+    match check.await {
+        Err(error) if refuses_reads(&error) || error.has_code("MOVED") => Ok(()),
+        result => result,
     }
-    Ok(announcement.send(
-        &target,
-        "in one script, for keys outside the slots of its shard: CLUSTER ADDSLOTS, DUMP, CLUSTER DELSLOTS",
-    ))
 }
 
-/// Writes all keys and libraries of a server into the file, and returns the number of keys. It fails if any could be missing.
-pub(super) async fn save_node(session: &mut Session, target: &Target, file: &mut KeyWriter) -> Result<u64> {
+/// Writes all keys and libraries of a server into the file. It fails if any could be missing.
+pub(super) async fn save_node(
+    session: &mut Session,
+    target: &Target,
+    file: &mut KeyWriter,
+) -> Result<Copied> {
     session.watch(target, Reliance::RoleAndKeys).await?;
     let _permit = session.reserve_transfer().await;
     copy_keys(session, target, file).await
 }
 
 /// Does the work of [`save_node`], for a caller that watches the server and has reserved a transfer.
-async fn copy_keys(session: &mut Session, target: &Target, file: &mut KeyWriter) -> Result<u64> {
+async fn copy_keys(session: &mut Session, target: &Target, file: &mut KeyWriter) -> Result<Copied> {
     let mut server = session.connect(target).await?;
     let before = server.read_info().await?;
-    let earlier_keys = file.keys;
     allow_reads(session, &mut server).await?;
 
-    let is_in_cluster = before.text("cluster_enabled") == Some("1");
-    let mut access = SlotAccess::default();
-    if is_in_cluster {
-        access = open_all_slots(session, &mut server, &before).await?;
+    let mut scanner = KeyScanner::open(session, server, &before).await?;
+    let mut readable = None;
+    if before.text("cluster_enabled") == Some("1") {
+        readable = Some(open_all_slots(session, &mut scanner, &before).await?);
     }
+    let counted = count_listed_keys(&mut scanner.server, &before).await?;
 
-    let mut scanner = KeyScanner::new(server, &before, session.terminal);
-    scanner.importing = access.importing;
-    scanner.skipped = access.claims.as_ref().map(|claims| claims.slots.clone()).unwrap_or_default();
+    read_patiently(session, &mut scanner, KeyScanner::require_room).await?;
     file.write_batch(&scanner.read_libraries(&before).await?).await?;
-    write_batches(session, &mut scanner, file).await?;
-
-    let mut server = scanner.server;
-    if let Some(claims) = access.claims {
-        server = copy_claimed_keys(session, server, claims, file).await?;
+    let mut progress = Progress::new(session.terminal);
+    while let Some(batch) = read_patiently(session, &mut scanner, KeyScanner::read_batch).await? {
+        file.write_batch(&batch).await?;
+        progress.report(|| format!("So far: {} saved.", format_keys(file.keys)));
     }
 
-    if is_in_cluster && !access.readable.is_subset(&find_readable_slots(&server.read_table().await?)) {
-        return Err(fail_for_change(&server));
+    if let Some(slots) = readable
+        && !slots.is_subset(&find_readable_slots(&scanner.server.read_table().await?))
+    {
+        return Err(fail_for_change(target));
     }
 
     session.conclude("").await?;
     // An error is ignored here, because the keys are complete. The end of the run tries the undo again, and reports what is left.
     session.undo().await.unwrap_or_default();
-    Ok(file.keys - earlier_keys)
+    Ok(Copied { counted, saved: file.keys })
 }
 
-/// Writes the keys that a node gives out only while it claims their slots. Returns the connection.
-async fn copy_claimed_keys(
+/// Counts the keys that `SCAN` lists. `INFO` also counts those of an atomic import.
+async fn count_listed_keys(server: &mut Connection, info: &Info) -> Result<u64> {
+    let mut keys = 0;
+    for database in list_databases(info) {
+        server.select(database).await?;
+        keys += server.call_for_count(&["DBSIZE"]).await?;
+    }
+    Ok(keys)
+}
+
+/// Runs a step of the scanner. If the node has noticed meanwhile that it is cut off, or has lost its link, reads are allowed again, and
+/// the step is repeated.
+async fn read_patiently<T>(
     session: &mut Session,
-    mut server: Connection,
-    mut claims: Claims,
-    file: &mut KeyWriter,
-) -> Result<Connection> {
-    let target = server.target.clone();
-    let node = find_member(&session.view, &target);
-
-    // Listing hidden keys switches the replica to another primary, which would interrupt its working link. A replica hides keys during
-    // every migration into its shard, so they are left out with a warning.
-    if claims.is_hiding_replica() && node.is_some_and(|node| is_replicated(&session.view, node)) {
-        session.print(format!(
-            "Caution: {target} hides {} in slots that its shard does not own, and the file lacks them. Its primary has the same \
-             keys, so save that node to get them.",
-            format_keys(claims.hidden_keys)
-        ));
-        return Ok(server);
+    scanner: &mut KeyScanner,
+    read: impl AsyncFn(&mut KeyScanner) -> Result<T>,
+) -> Result<T> {
+    let mut result = read(scanner).await;
+    if result.as_ref().is_err_and(refuses_reads) {
+        allow_reads(session, &mut scanner.server).await?;
+        result = read(scanner).await;
     }
 
-    require_working_disk(session, &target)?;
-
-    let info = server.read_info().await?;
-    let assigned = find_assigned_slots(&server.read_table().await?);
-    let is_replica = info.text("role") != Some("master");
-    if is_replica && !claims.slots.is_disjoint(&assigned) {
-        session.set_temporarily(&mut server, READS_WHEN_DOWN, "yes").await?;
-    }
-
-    claims.locate_hidden_keys(&mut server).await?;
-    let unlisted_keys = if claims.is_hiding_replica() { claims.hidden_keys } else { 0 };
-    let forgotten = claims.slots.intersection(&assigned);
-
-    let mut scanner = KeyScanner::new(server, &info, session.terminal);
-    scanner.claims = Some(claims);
-    write_batches(session, &mut scanner, file).await?;
-
-    if !forgotten.is_empty() {
-        wait_for_owners(session, &target, &forgotten).await;
-    }
-    if unlisted_keys > 0 {
-        keep_hidden_keys(session, &mut scanner.server, unlisted_keys).await?;
-    }
-    // The server may have closed a connection that was idle meanwhile.
-    session.connect(&target).await
-}
-
-/// Waits until a replica knows the owners of these slots again. A replica that is cut off learns them when it returns.
-async fn wait_for_owners(session: &mut Session, target: &Target, slots: &SlotSet) {
-    let has_owners = |table: &ClusterNodes| slots.is_subset(&find_assigned_slots(table));
-    let find = |view: &ClusterView| has_owners(find_member(view, target)?.cluster_nodes()?).then_some(());
-
-    let limit = Duration::from_secs_f64(session.view.node_timeout());
-    let learned = session.wait_for(&format!("{target} to learn the owners of its slots"), limit, find).await;
-    if learned.is_none() {
-        session.print(format!("{target} learns the owners of the slots {slots} again when it reaches them."));
-    }
-}
-
-/// Writes all batches of a scanner.
-async fn write_batches(session: &mut Session, scanner: &mut KeyScanner, file: &mut KeyWriter) -> Result<()> {
-    let mut progress = Progress::new(session.terminal);
-    loop {
-        let batch = match scanner.read_batch().await {
-            // During the save, the node has noticed that it is cut off, or has lost its link. Reads are allowed again, and the batch is
-            // repeated.
-            Err(error) if error.has_code("CLUSTERDOWN") || error.has_code("MASTERDOWN") => {
-                allow_reads(session, &mut scanner.server).await?;
-                scanner.read_batch().await
-            }
-            result => result,
-        };
-        match batch {
-            Ok(Some(batch)) => file.write_batch(&batch).await?,
-            Ok(None) => return Ok(()),
-            Err(error) if error.has_code("MOVED") || error.has_code("LOADING") => {
-                return Err(fail_for_change(&scanner.server));
-            }
-            Err(error) => return Err(error),
+    match result {
+        Err(error) if error.has_code("MOVED") || error.has_code("LOADING") => {
+            Err(fail_for_change(&scanner.server.target))
         }
-        progress.report(|| format!("So far: {} saved.", format_keys(file.keys)));
+        result => result.map_err(refer_to_own_file),
     }
+}
+
+fn refuses_reads(error: &RepairError) -> bool {
+    REFUSED_READS.iter().any(|code| error.has_code(code))
+}
+
+fn fail_for_change(target: &Target) -> RepairError {
+    RepairError::Failed(format!(
+        "{target} has changed its role, its slots or its data during the save, so keys can be missing."
+    ))
 }
 
 /// The settings that must be `yes` so that the server lets a client read its keys now.
@@ -336,7 +288,7 @@ async fn list_needed_settings(server: &mut Connection, info: &Info) -> Result<Ve
     if info.text("cluster_enabled") == Some("1") {
         let state = Info::parse(&server.call_for_text(&["CLUSTER", "INFO"]).await?);
         if state.text("cluster_state") != Some("ok") {
-            wanted.push(READS_WHEN_DOWN);
+            wanted.push("cluster-allow-reads-when-down");
         }
     }
 
@@ -362,28 +314,21 @@ async fn allow_reads(session: &mut Session, server: &mut Connection) -> Result<(
     Ok(())
 }
 
-/// Makes the keys of a node readable, as far as that needs no script.
-async fn open_all_slots(session: &mut Session, server: &mut Connection, info: &Info) -> Result<SlotAccess> {
+/// Makes all keys of a node readable for the scanner, or refuses. Returns the slots that must stay readable.
+async fn open_all_slots(session: &mut Session, scanner: &mut KeyScanner, info: &Info) -> Result<SlotSet> {
+    let server = &mut scanner.server;
     let table = server.read_table().await?;
-    let is_replica = info.text("role") != Some("master");
-    if is_replica {
-        server.call(&["READONLY"]).await?;
-    }
-
-    let foreign = count_foreign_keys(server, info, &table).await?;
-    let claims = Claims::find(server, info, &table, &foreign).await?;
+    let foreign = require_readable_keys(server, info, &table).await?;
     let readable = find_readable_slots(&table);
-    if is_replica {
-        return Ok(SlotAccess { readable, importing: find_importing_slots(&table), claims });
+    if info.text("role") != Some("master") {
+        scanner.importing = find_importing_slots(&table);
+        return Ok(readable);
     }
 
     let imported =
         import_foreign_slots(session, server, &table, &foreign, &find_assigned_slots(&table)).await?;
     // All slots that the node does not own are read with `ASKING`, because a migration into any of them can begin during the save.
     let owned = table.own_row().map(|row| row.slots.clone()).unwrap_or_default();
-    Ok(SlotAccess {
-        readable: readable.union(&imported),
-        importing: SlotSet::all().difference(&owned),
-        claims,
-    })
+    scanner.importing = SlotSet::all().difference(&owned);
+    Ok(readable.union(&imported))
 }

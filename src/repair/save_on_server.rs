@@ -73,37 +73,6 @@ pub(super) async fn run(session: &mut Session, arguments: &Save) -> Result<()> {
         .await
 }
 
-/// Makes a replica write an AOF on its own disk, to preserve `keys` hidden keys that no command can list. Fails if the replica has AOF
-/// enabled, because its next full sync would then replace that file.
-pub(super) async fn keep_hidden_keys(
-    session: &mut Session,
-    server: &mut Connection,
-    keys: u64,
-) -> Result<()> {
-    let target = server.target.clone();
-    let problem = format!(
-        "{target} hides {} in slots that have no owner, so no local file can have them.",
-        format_keys(keys)
-    );
-
-    // A full sync replaces the RDB file, and the AOF only if the server writes one.
-    if server.read_info().await?.text("aof_enabled") == Some("1") {
-        let path = find_path(server, &AOF).await;
-        return Err(RepairError::Failed(format!(
-            "{problem} They are in its AOF: {path}, on its host. A full sync replaces that AOF. Give the slots an owner with \
-             `repair assign`, and run this command again. Or copy the AOF to a safe place, and end a hold with `repair release \
-             --discard-keys`."
-        )));
-    }
-
-    let path = write_file(session, &target, &AOF, false).await?.path;
-    session.print(format!(
-        "Caution: {problem} It has written all its keys to an AOF: {path}, on its host. A full sync leaves that AOF in place. To \
-         restore these keys, load a copy of it into a temporary server with `appendonly yes`."
-    ));
-    Ok(())
-}
-
 struct WrittenFile {
     path: String,
     keys: u64,

@@ -7,7 +7,7 @@ use itertools::Itertools;
 use tokio::io::AsyncWriteExt;
 
 use super::error::{RepairError, Result};
-use super::key_file::file_reader::KeyReader;
+use super::key_file::file_reader::{KeyReader, has_end};
 use super::key_file::file_writer::{is_file_of_save, open_standard_output};
 use super::terminal::Terminal;
 use rce_cluster::model::formats::format_bytes;
@@ -62,5 +62,6 @@ async fn describe_file(path: &Path) -> String {
     let size = path.metadata().map_or_else(|error| error.to_string(), |file| format_bytes(file.len()));
     let origin = KeyReader::open(path).await.ok().and_then(|reader| reader.contents.origin);
     let origin = origin.map(|origin| format!(", saved from {origin}"));
-    format!("{}: {size}{}", path.display(), origin.unwrap_or_default())
+    let state = if has_end(path).is_ok_and(|has_end| !has_end) { ", incomplete" } else { "" };
+    format!("{}: {size}{state}{}", path.display(), origin.unwrap_or_default())
 }

@@ -58,6 +58,10 @@ pub(super) struct Session {
     /// The parsed command line of this run. `way_forward` has the operations that would finish its work if it failed now.
     command: Repair,
     way_forward: Vec<Operation>,
+    /// The text that is printed in place of `way_forward`, if a person must do more than run commands.
+    manual_way: Option<String>,
+    /// The `cluster-node-timeout` in milliseconds that the operations in `way_forward` need, if a huge key demands a higher one.
+    needed_node_timeout: Option<u64>,
     /// The flags for the access to the cluster, which the operations in `way_forward` need, too.
     access_flags: Vec<String>,
     /// What connects this call to the other calls of a run with `--each`; `None` for a single call.
@@ -83,6 +87,8 @@ impl Session {
             files: SideFiles::default(),
             command: command.clone(),
             way_forward: vec![command.operation.clone()],
+            manual_way: None,
+            needed_node_timeout: None,
             access_flags: write_access_flags(command, sources),
             share: None,
             rejoin_group: None,

@@ -13,7 +13,7 @@ use rce_cluster::model::control_characters::replace_in_lines;
 use rce_cluster::model::formats::format_seconds;
 use rce_daemon::run::output::print_error;
 use rce_diagnosis::operations::arguments::{Operation, Repair};
-use rce_diagnosis::operations::decision::Refusal;
+use rce_diagnosis::operations::decision::{Harm, Refusal};
 
 /// Time between two lines about the progress of long work.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(3);
@@ -97,9 +97,25 @@ impl Terminal {
         Ok(())
     }
 
+    /// Asks about a harm that shows only during the work, or refuses it if it is a risk that the person has not accepted.
+    pub(super) async fn confirm_harm(self, harm: Harm) -> Result<()> {
+        match harm {
+            Harm::Risk(text) => self.accept_risk(text),
+            Harm::Caution(text) => {
+                self.print(&format!("Caution: {text}"));
+                self.ask("Go on?").await
+            }
+        }
+    }
+
     /// Whether a question waits for a person.
     pub(super) fn is_interactive(self) -> bool {
         !self.answers_yes && io::stdin().is_terminal()
+    }
+
+    /// Whether somebody reads the announcement before the work begins. Only then is a long search for harms in advance worth its time.
+    pub(super) fn can_stop_at_announcement(self) -> bool {
+        self.is_dry_run || self.is_interactive()
     }
 
     /// Asks a question, and fails unless the answer is yes. A dry run ends here.

@@ -8,5 +8,6 @@ pub(super) mod membership;
 mod migrate;
 mod plans;
 pub(super) mod promote;
+pub(super) mod resync;
 mod servers;
 pub(super) mod set;

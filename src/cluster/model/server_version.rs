@@ -36,6 +36,10 @@ pub enum Feature {
     ReplicatedSlotLoss,
     /// An ACL rule such as `%R~key` allows only reads of a key.
     ReadPatterns,
+    /// The marks of open slots reach the replicas, which write them to their `nodes.conf`.
+    ReplicatedSlotMarks,
+    /// `CLUSTER GETSLOTMIGRATIONS`.
+    SlotMigrationLog,
     /// `CLIENT NO-TOUCH`.
     NoTouch,
     /// The lag of a consumer group leaves out the entries that were removed unread.
@@ -58,7 +62,8 @@ impl Feature {
             }
             Self::LagWithoutRemovedEntries => (Some((7, 2)), None),
             Self::SkippedEntriesCountAsRead => (Some((7, 4)), Some((8, 1))),
-            Self::LightPublishMessages => (None, Some((8, 0))),
+            Self::LightPublishMessages | Self::ReplicatedSlotMarks => (None, Some((8, 0))),
+            Self::SlotMigrationLog => (None, Some((9, 0))),
             Self::HiddenForeignKeys => (Some((8, 4)), None),
             Self::KindsOfSlotStats => (Some((8, 6)), None),
         };

@@ -56,6 +56,13 @@ pub(super) fn parse_log(reply: &Reply, keys: &LogKeys) -> Result<Vec<MigrationLo
     entries.iter().map(|entry| parse_entry(entry, keys)).collect()
 }
 
+/// The slots that a node imports atomically, from its reply to `CLUSTER GETSLOTMIGRATIONS`.
+pub fn parse_atomic_imports(reply: &Reply) -> Result<SlotSet, ParseError> {
+    let log = parse_log(reply, &VALKEY)?;
+    let imports = log.iter().filter(|entry| entry.side == MigrationSide::Target && entry.is_open());
+    Ok(SlotSet::union_of(imports.map(|entry| &entry.slots)))
+}
+
 fn parse_entry(entry: &Reply, keys: &LogKeys) -> Result<MigrationLogEntry, ParseError> {
     let side = match read_text(entry, "operation")?.to_ascii_lowercase().as_str() {
         "export" | "migrate" => MigrationSide::Source,

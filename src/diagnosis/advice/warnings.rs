@@ -6,7 +6,7 @@ use super::{placeholders, starts};
 use crate::checks::{Check, SLOTS_UNCOVERED};
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::finding::{Finding, role};
-use rce_cluster::shard::{may_hide_keys, would_take_unassigned_slots};
+use rce_cluster::shard::would_take_unassigned_slots;
 
 /// The warning before a step that reconnects nodes while any shard has a split brain that this list does not handle.
 const SAVE_LOSER_FIRST: &str = "Follow [split_brain](split_brain.md) before the next step. When the nodes reach each other \
@@ -90,9 +90,9 @@ impl Warnings {
             return None;
         }
 
-        if step.saves_replica && view.members.iter().any(may_hide_keys) {
+        if step.saves_replica {
             return Some(
-                "A replica of this version gives out no keys in slots without an owner. That finding has its steps as soon as a poll \
+                "A replica gives out no keys in slots without an owner. That finding has its steps as soon as a poll \
                  shows that the replica is back.",
             );
         }

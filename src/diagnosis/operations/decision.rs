@@ -26,6 +26,15 @@ pub enum Refusal {
     AmbiguousNode(String),
 }
 
+/// A harm that an operation would do, in whole sentences.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Harm {
+    /// The person is asked.
+    Caution(String),
+    /// The call is refused, unless it has `--accept-risk`.
+    Risk(String),
+}
+
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Announcement {
     /// One sentence about the change.

@@ -1,4 +1,4 @@
-//! Decides which keys of a node `DUMP` can read, and how many bytes may be in flight.
+//! Decides which keys of a node `DUMP` can read.
 
 use std::collections::BTreeMap;
 
@@ -7,13 +7,6 @@ use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::info::Info;
 use rce_cluster::model::server_version::Feature;
 use rce_cluster::model::slots::SlotSet;
-use rce_cluster::shard::MemoryUse;
-
-/// The most bytes of keys in one batch.
-pub const BATCH_BYTES: u64 = 1 << 20;
-
-/// The most bytes of keys in one batch from a full node. Replies count towards `maxmemory`, so larger batches make it evict keys.
-const FULL_NODE_BATCH_BYTES: u64 = 32 << 10;
 
 /// The slots whose keys a node lets a client read: those that it owns or imports, or on a replica those of its primary.
 pub fn find_readable_slots(table: &ClusterNodes) -> SlotSet {
@@ -72,11 +65,4 @@ pub fn hides_foreign_keys(info: &Info) -> bool {
 
 pub fn list_databases(info: &Info) -> Vec<u32> {
     info.with_prefix("db").filter_map(|(number, _)| number.parse().ok()).collect()
-}
-
-/// Chooses the bytes of keys to read from a server in one batch: an eighth of its free memory, between 32 KiB and 1 MiB.
-pub fn choose_batch_bytes(info: &Info) -> u64 {
-    MemoryUse::from_info(info)
-        .and_then(MemoryUse::measure_room)
-        .map_or(BATCH_BYTES, |free| (free / 8).clamp(FULL_NODE_BATCH_BYTES, BATCH_BYTES))
 }

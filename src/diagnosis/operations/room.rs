@@ -3,6 +3,7 @@
 
 use std::fmt::Display;
 
+use super::decision::Harm;
 use super::server_state::count_keys;
 use rce_cluster::model::formats::{format_bytes, format_keys};
 use rce_cluster::model::info::Info;
@@ -39,31 +40,21 @@ pub fn count_fitting(memory: MemoryUse, sizes: &[u64], growth: u64) -> usize {
     certain.count().max(usize::from(sizes.first().is_some_and(|size| size * growth + KEY_OVERHEAD <= room)))
 }
 
-/// What further keys would do to a server that has no room for them.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Overflow {
-    /// The server is a cache that evicts keys anyway.
-    Usual(String),
-    /// The server would begin to evict keys, or to refuse writes.
-    Harmful(String),
+/// Describes what further keys would do to a server that has no room for them. That is only a caution for a cache that evicts keys anyway.
+pub fn describe_overflow(node: impl Display, memory: MemoryUse, info: &Info) -> Harm {
+    let used = format_bytes(memory.used);
+    let limit = format_bytes(memory.limit.unwrap_or(0));
+    let full = format!("{node} has no memory for more keys: it uses {used} of {limit}.");
+    if memory.refuses_when_full() {
+        return Harm::Risk(format!("{full} It would refuse the writes of clients, so raise its maxmemory."));
+    }
+
+    let text = format!("{full} It will evict other keys, of which it has {}.", format_keys(count_keys(info)));
+    if has_evicted(info) { Harm::Caution(text) } else { Harm::Risk(text) }
 }
 
-impl Overflow {
-    pub fn from_info(node: impl Display, memory: MemoryUse, info: &Info) -> Self {
-        let used = format_bytes(memory.used);
-        let limit = format_bytes(memory.limit.unwrap_or(0));
-        let full = format!("{node} has no memory for more keys: it uses {used} of {limit}.");
-        if memory.refuses_when_full() {
-            return Self::Harmful(format!(
-                "{full} It would refuse the writes of clients, so raise its maxmemory."
-            ));
-        }
-
-        let text =
-            format!("{full} It will evict other keys, of which it has {}.", format_keys(count_keys(info)));
-        let has_evicted = info.unsigned("evicted_keys").is_some_and(|keys| keys > 0);
-        if has_evicted { Self::Usual(text) } else { Self::Harmful(text) }
-    }
+pub(super) fn has_evicted(info: &Info) -> bool {
+    info.unsigned("evicted_keys").is_some_and(|keys| keys > 0)
 }
 
 #[cfg(test)]

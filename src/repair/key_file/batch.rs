@@ -5,9 +5,13 @@ use std::io::Write;
 
 use crate::pipeline::pack_command;
 use rce_cluster::model::formats::format_keys;
+use rce_diagnosis::operations::huge_keys::KeySize;
 
 /// The text of the first command of a file, before the version of its format.
 pub(super) const FILE_HEAD: &str = "redis-cluster-exporter keys ";
+
+/// The beginning of the text of the last command of a file.
+pub(super) const FILE_END: &str = "end keys=";
 
 /// The version of the format. A reader refuses any other.
 pub(super) const FILE_VERSION: &str = "1";
@@ -30,6 +34,12 @@ impl SavedKey {
     }
 }
 
+/// A key that blocks the server which reads or writes it.
+pub(crate) struct HugeKey {
+    pub(crate) name: Vec<u8>,
+    pub(crate) size: KeySize,
+}
+
 /// Keys of one database that move together.
 #[derive(Default)]
 pub(crate) struct Batch {
@@ -48,7 +58,7 @@ impl Batch {
 
 /// The text of the last command of a file. The checksum is the CRC-32 of all bytes before that command.
 pub(super) fn format_file_end(keys: u64, checksum: u32) -> String {
-    format!("end keys={keys} crc32={checksum:08x}")
+    format!("{FILE_END}{keys} crc32={checksum:08x}")
 }
 
 /// Packs a `RESTORE` command for each key. `ASKING` precedes it if the flag next to the key is set. The returned parts must be written

@@ -1,20 +1,25 @@
 //! Reads a file of `save`, and verifies it.
 
 use std::fs::File;
+use std::io::{self, Read, Seek, SeekFrom};
 use std::mem::take;
 use std::path::Path;
 
-use super::batch::{Batch, FILE_HEAD, FILE_VERSION, SavedKey, format_file_end};
+use super::batch::{Batch, FILE_END, FILE_HEAD, FILE_VERSION, HugeKey, SavedKey, format_file_end};
 use super::resp_reader::{ReadError, RespReader};
 use crate::error::{RepairError, Result};
 use crate::terminal::{Progress, Terminal};
 use rce_cluster::model::info::parse_digits;
 use rce_cluster::model::slots::{SlotSet, compute_slot};
-use rce_diagnosis::operations::key_access::BATCH_BYTES;
+use rce_diagnosis::operations::huge_keys::KeySize;
 use rce_diagnosis::operations::origin::Origin;
+use rce_diagnosis::operations::reply_room::BATCH_BYTES;
 
 /// The most keys in one batch.
 const BATCH_KEYS: usize = 4096;
+
+/// The bytes at the end of a file that certainly contain its last line.
+const END_BYTES: u64 = 64;
 
 /// What is known about a file from the part that was read.
 #[derive(Default)]
@@ -27,6 +32,7 @@ pub(crate) struct Contents {
     pub(crate) keys: u64,
     /// The slots of these keys.
     pub(crate) slots: SlotSet,
+    pub(crate) huge_keys: Vec<HugeKey>,
     pub(crate) has_libraries: bool,
     /// Whether the end of the file was verified.
     pub(crate) is_complete: bool,
@@ -111,6 +117,10 @@ impl KeyReader {
                 [command, name, expires_at, value, _] if command == b"RESTORE" => {
                     let expires_at = parse_digits(expires_at).ok_or(ReadError::Damaged)?;
                     self.contents.slots.insert(compute_slot(name));
+                    let size = KeySize::from_dump(value);
+                    if size.is_huge() {
+                        self.contents.huge_keys.push(HugeKey { name: name.clone(), size });
+                    }
                     batch.keys.push(SavedKey { name: take(name), expires_at, value: take(value) });
                     self.contents.keys += 1;
                 }
@@ -142,4 +152,16 @@ impl KeyReader {
             self.name, self.input.offset
         ))
     }
+}
+
+/// Whether a file ends with the last command of a save. Only its last bytes are read, so other damage is not found.
+pub(crate) fn has_end(path: &Path) -> io::Result<bool> {
+    let mut file = File::open(path)?;
+    file.seek(SeekFrom::Start(file.metadata()?.len().saturating_sub(END_BYTES)))?;
+    let mut end = Vec::new();
+    file.read_to_end(&mut end)?;
+
+    let end = String::from_utf8_lossy(&end);
+    let last_line = end.strip_suffix("\r\n").and_then(|lines| lines.lines().last());
+    Ok(last_line.is_some_and(|line| line.starts_with(FILE_END)))
 }

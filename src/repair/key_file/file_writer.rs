@@ -1,6 +1,6 @@
 //! Writes a file of `save`.
 
-use std::io::{self, ErrorKind, IsTerminal, Read};
+use std::io::{self, IsTerminal, Read};
 use std::os::fd::AsFd;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
@@ -21,12 +21,14 @@ use rce_polling::system_clock::wall_time;
 /// The most bytes that are written between two checks of the free disk space.
 const CHUNK_BYTES: usize = 512 << 10;
 
-/// Writes keys into a new file. If the writer is dropped before [`Self::finish`], the file is renamed to `NAME.incomplete-TIME`, or
-/// removed if it has no keys.
+/// Writes keys into a new file. The file is called `NAME.incomplete-TIME` until [`Self::finish`], so that a killed run leaves nothing that
+/// looks whole. If the writer is dropped before that, a file without keys is removed.
 pub(crate) struct KeyWriter {
     output: File,
     /// The path of the file while it is unfinished; `None` afterwards, and for standard output.
     unfinished: Option<PathBuf>,
+    /// The path of the finished file.
+    path: PathBuf,
     /// The name of the file in messages.
     pub(crate) name: String,
     /// Commands that are written with the next keys.
@@ -56,25 +58,28 @@ impl KeyWriter {
     /// Creates a file that only its owner can read. `way_out` explains what to do if no file can be written here.
     pub(crate) fn create(path: &Path, way_out: &str) -> Result<Self> {
         let name = path.display().to_string();
-        match std::fs::File::options().write(true).create_new(true).mode(0o600).open(path) {
-            Ok(file) => Ok(Self::new(file, Some(path.to_owned()), name, way_out)),
-            Err(error) if error.kind() == ErrorKind::AlreadyExists => {
-                Err(RepairError::refuse(format!("{name} exists already. Choose another name.")))
-            }
-            Err(error) => Err(RepairError::refuse(format!("Cannot create {name}: {error}.\n{way_out}"))),
+        if path.symlink_metadata().is_ok() {
+            return Err(RepairError::refuse(format!("{name} exists already. Choose another name.")));
         }
+
+        let unfinished = name_with_time(path, "incomplete");
+        let file = std::fs::File::options().write(true).create_new(true).mode(0o600).open(&unfinished);
+        let file =
+            file.map_err(|error| RepairError::refuse(format!("Cannot create {name}: {error}.\n{way_out}")))?;
+        Ok(Self::new(file, Some(unfinished), path, way_out))
     }
 
     pub(crate) fn for_standard_output() -> Result<Self> {
-        Ok(Self::new(open_standard_output()?, None, "standard output".to_owned(), ""))
+        Ok(Self::new(open_standard_output()?, None, Path::new("standard output"), ""))
     }
 
-    fn new(file: std::fs::File, unfinished: Option<PathBuf>, name: String, way_out: &str) -> Self {
+    fn new(file: std::fs::File, unfinished: Option<PathBuf>, path: &Path, way_out: &str) -> Self {
         let state_bytes = unfinished.as_deref().map_or(0, measure_state);
         Self {
             output: File::from_std(file),
             unfinished,
-            name,
+            path: path.to_owned(),
+            name: path.display().to_string(),
             pending: Vec::new(),
             database: 0,
             checksum: Crc::new(),
@@ -149,21 +154,33 @@ impl KeyWriter {
         }
     }
 
-    /// Writes the last command, and waits until a file is on the disk.
+    /// Writes the last command, waits until a file is on the disk, and gives it its name.
     pub(crate) async fn finish(&mut self) -> Result<()> {
         self.write_pending().await?;
         pack_command(&mut self.pending, &["ECHO", &format_file_end(self.keys, self.checksum.sum())]);
         self.write_pending().await?;
         self.output.flush().await.map_err(|error| self.fail(&error))?;
 
-        if let Some(path) = self.unfinished.clone() {
-            self.sync().await?;
-            // The directory is synced, so that the name of the file survives a crash, too. Not all file systems can do that.
-            let directory =
-                std::path::absolute(path).and_then(|path| std::fs::File::open(path.with_file_name(".")));
-            directory.and_then(|directory| directory.sync_all()).unwrap_or_default();
-        }
+        let Some(unfinished) = self.unfinished.clone() else { return Ok(()) };
+        self.sync().await?;
         self.unfinished = None;
+
+        let is_taken = self.path.symlink_metadata().is_ok();
+        let path = if is_taken { name_with_time(&self.path, "newer") } else { self.path.clone() };
+        std::fs::rename(unfinished, &path).map_err(|error| self.fail(&error))?;
+        // The directory is synced, so that the name of the file survives a crash, too. Not all file systems can do that.
+        let directory =
+            std::path::absolute(&path).and_then(|path| std::fs::File::open(path.with_file_name(".")));
+        directory.and_then(|directory| directory.sync_all()).unwrap_or_default();
+
+        if is_taken {
+            let text = format!(
+                "Another program has created {} meanwhile. The keys are in {}.",
+                self.name,
+                path.display()
+            );
+            return Err(RepairError::Failed(text));
+        }
         Ok(())
     }
 
@@ -226,18 +243,16 @@ pub(crate) fn is_file_of_save(path: &Path) -> bool {
 }
 
 impl Drop for KeyWriter {
-    /// An unfinished file with keys is kept under another name: the node may have lost these keys by now.
+    /// An unfinished file with keys is kept: the node may have lost these keys by now.
     fn drop(&mut self) {
         let Some(path) = &self.unfinished else { return };
-        let kept = name_with_time(path, "incomplete");
         if self.keys == 0 {
-            std::fs::remove_file(path).unwrap_or_default();
-        } else if std::fs::rename(path, &kept).is_ok() {
-            print_error(&format!(
-                "The save is incomplete. {} has its first {}.",
-                kept.display(),
-                format_keys(self.keys)
-            ));
+            return std::fs::remove_file(path).unwrap_or_default();
         }
+        print_error(&format!(
+            "The save is incomplete. {} has its first {}.",
+            path.display(),
+            format_keys(self.keys)
+        ));
     }
 }

@@ -3,24 +3,26 @@
 use itertools::Itertools;
 
 use crate::connection::Connection;
-use crate::disks::require_working_disk;
+use crate::disks::{TEST_DISK, check_test, test_disks};
 use crate::error::{RepairError, Result};
 use crate::session::Session;
 use rce_cluster::model::cluster_nodes::{ClusterNodes, NodeId, SlotDirection};
+use rce_cluster::model::cluster_view::Member;
 use rce_cluster::model::formats::format_keys;
 use rce_cluster::model::info::Info;
 use rce_cluster::model::migration::{MigrationMechanism, OpenMigration};
 use rce_cluster::model::reply::Reply;
+use rce_cluster::model::server_version::Feature;
 use rce_cluster::model::slots::SlotSet;
-use rce_cluster::parse::parse_single_table;
+use rce_cluster::parse::{parse_atomic_imports, parse_single_table};
 use rce_diagnosis::operations::key_access::{
     find_owners, find_readable_slots, hides_foreign_keys, list_databases,
 };
 
-/// How many slots are counted in one pipeline, and (`SEARCHED_AT_ONCE`) searched in one transaction. Both are small, because large
+/// How many slots are counted in one pipeline, and (`MARKED_AT_ONCE`) marked in one transaction. Both are small, because large
 /// client buffers would make a node at `maxmemory` evict keys.
 const SLOTS_AT_ONCE: usize = 512;
-const SEARCHED_AT_ONCE: usize = 128;
+const MARKED_AT_ONCE: usize = 128;
 
 /// The keys of a node in slots that it does not let clients read.
 #[derive(Default)]
@@ -43,8 +45,9 @@ pub(crate) async fn count_foreign_keys(
         counts.extend(count_slots(server, &unreadable).await?.0);
     }
 
+    let arriving = read_atomic_imports(server, info).await?;
     let readable = find_readable_slots(&server.read_table().await?);
-    counts.retain(|(slot, _)| !readable.contains(*slot));
+    counts.retain(|(slot, _)| !readable.contains(*slot) && !arriving.contains(*slot));
     let mut found =
         ForeignKeys { keys: counts.iter().map(|(_, keys)| keys).sum(), slots: SlotSet::with_keys(&counts) };
 
@@ -61,6 +64,18 @@ pub(crate) async fn count_foreign_keys(
         }
     }
     Ok(found)
+}
+
+/// The slots that a Valkey shard imports atomically. Their source still serves their keys, and `SCAN` does not list them here.
+async fn read_atomic_imports(server: &mut Connection, info: &Info) -> Result<SlotSet> {
+    if Feature::SlotMigrationLog.is_in(info) != Some(true) {
+        return Ok(SlotSet::new());
+    }
+
+    match server.call(&["CLUSTER", "GETSLOTMIGRATIONS"]).await {
+        Err(error) if error.is_unavailable() => Ok(SlotSet::new()),
+        reply => parse_atomic_imports(&reply?).map_err(|_| server.reject_reply("CLUSTER GETSLOTMIGRATIONS")),
+    }
 }
 
 /// Counts the keys in these slots, in all databases.
@@ -104,7 +119,15 @@ pub(crate) async fn import_foreign_slots(
     if foreign.keys == 0 {
         return Ok(SlotSet::new());
     }
-    require_working_disk(session, &server.target)?;
+
+    let marks_reach_replicas = Feature::ReplicatedSlotMarks.is_in(&server.read_info().await?) == Some(true);
+    let mut writers = vec![server.target.clone()];
+    if marks_reach_replicas {
+        let replicas = session.view.followers(table.myself).filter(|replica| replica.is_up());
+        writers.extend(replicas.filter_map(Member::replies_at).cloned());
+    }
+    server.check_permission(&TEST_DISK).await?;
+    test_disks(session, &writers).await?;
 
     let slots = match foreign.slots.non_empty() {
         Some(slots) => slots.intersection(among),
@@ -122,10 +145,33 @@ pub(crate) async fn import_foreign_slots(
     }
 
     session.add_marks(&server.target, &unmarked);
-    for chunk in owners.into_iter().collect_vec().chunks(SLOTS_AT_ONCE) {
+    for chunk in owners.into_iter().collect_vec().chunks(MARKED_AT_ONCE) {
+        // A server whose marks reach its replicas waits for them, which it cannot do within a transaction.
+        if !marks_reach_replicas {
+            test_disk_with_marks(session, server, chunk).await?;
+        }
         server.call_all(&chunk.iter().map(|(slot, owner)| write_import(*slot, *owner)).collect_vec()).await?;
     }
     Ok(slots)
+}
+
+/// Tests whether a server can write the longer `nodes.conf` that these marks make. A full disk can still have room for the present file.
+/// The marks exist only within a transaction, so that a failure is an error reply, and not the end of the server.
+async fn test_disk_with_marks(
+    session: &Session,
+    server: &mut Connection,
+    marks: &[(u16, NodeId)],
+) -> Result<()> {
+    let mut commands = vec![format_words("MULTI")];
+    commands.extend(marks.iter().map(|(slot, owner)| write_import(*slot, *owner)));
+    commands.push(TEST_DISK.map(str::to_owned).to_vec());
+    commands.extend(marks.iter().map(|(slot, _)| write_stable(*slot)));
+    commands.push(format_words("EXEC"));
+
+    let replies = server.call_all(&commands).await?;
+    let reply = replies.last().and_then(Reply::array).and_then(|replies| replies.get(marks.len()));
+    let reply = reply.ok_or_else(|| server.reject_reply("EXEC"))?;
+    check_test(session, &server.target, server.check("CLUSTER SAVECONFIG", reply.clone()))
 }
 
 /// The refusal to move keys whose slots have no owner.
@@ -166,7 +212,7 @@ async fn find_hidden_slots(
     }
 
     let mut found = SlotSet::new();
-    for chunk in foreign.iter().collect_vec().chunks(SEARCHED_AT_ONCE) {
+    for chunk in foreign.iter().collect_vec().chunks(MARKED_AT_ONCE) {
         found = found.union(&search_slots(server, chunk, peer).await?);
     }
     Ok(found)
@@ -186,7 +232,7 @@ async fn search_slots(server: &mut Connection, slots: &[u16], peer: NodeId) -> R
     for slot in slots {
         commands.push(write_import(*slot, peer));
         commands.push(format_words(&format!("CLUSTER COUNTKEYSINSLOT {slot}")));
-        commands.push(format_words(&format!("CLUSTER SETSLOT {slot} STABLE")));
+        commands.push(write_stable(*slot));
     }
     commands.push(format_words("EXEC"));
 
@@ -211,6 +257,10 @@ async fn search_slots(server: &mut Connection, slots: &[u16], peer: NodeId) -> R
 
 fn write_import(slot: u16, source: NodeId) -> Vec<String> {
     format_words(&format!("CLUSTER SETSLOT {slot} IMPORTING {source}"))
+}
+
+fn write_stable(slot: u16) -> Vec<String> {
+    format_words(&format!("CLUSTER SETSLOT {slot} STABLE"))
 }
 
 fn format_words(command: &str) -> Vec<String> {

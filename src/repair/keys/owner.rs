@@ -1,19 +1,23 @@
 //! Restores keys to one primary, without overwriting a key and without causing error replies.
 
+use std::sync::Arc;
+
 use itertools::Itertools;
 use tokio::sync::Mutex;
 
 use crate::connection::{Connection, LONG_REPLY_TIMEOUT};
 use crate::error::{RepairError, Result};
-use crate::key_file::batch::{SavedKey, pack_restores};
+use crate::key_file::batch::{SavedKey, pack_restores, quote_key};
 use crate::pipeline::Pipeline;
 use crate::terminal::Terminal;
+use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::info::Info;
 use rce_cluster::model::reply::Reply;
 use rce_cluster::shard::MemoryUse;
-use rce_diagnosis::operations::decision::Refusal;
-use rce_diagnosis::operations::key_access::BATCH_BYTES;
-use rce_diagnosis::operations::room::{MAX_GROWTH, MIN_GROWTH, Overflow, count_fitting};
+use rce_diagnosis::operations::decision::{Harm, Refusal};
+use rce_diagnosis::operations::huge_keys::{KeySize, find_pause};
+use rce_diagnosis::operations::reply_room::BATCH_BYTES;
+use rce_diagnosis::operations::room::{MAX_GROWTH, MIN_GROWTH, count_fitting, describe_overflow};
 use rce_polling::system_clock::wall_time;
 
 /// The codes of temporary errors: the server may accept the key later, or the key's slot has moved to another node.
@@ -45,6 +49,7 @@ pub(super) enum Outcome {
 /// A primary that gets keys.
 pub(super) struct Owner {
     pub(super) server: Connection,
+    view: Arc<ClusterView>,
     /// `proto-max-bulk-len`. A longer value would make the server close the connection.
     longest_value: u64,
     /// Whether the memory of the server is checked before keys are sent. It is `false` if the server is known to have no
@@ -57,8 +62,8 @@ pub(super) struct Owner {
 }
 
 impl Owner {
-    pub(super) fn new(server: Connection, longest_value: u64) -> Self {
-        Self { server, longest_value, minds_memory: true, growth: MIN_GROWTH, last_single: None }
+    pub(super) fn new(server: Connection, view: Arc<ClusterView>, longest_value: u64) -> Self {
+        Self { server, view, longest_value, minds_memory: true, growth: MIN_GROWTH, last_single: None }
     }
 
     /// Restores the keys that the server lacks. The flag next to each key is set if the key needs ASKING. Returns an outcome for
@@ -79,6 +84,14 @@ impl Owner {
         }
 
         let mut outcomes = self.find_existing(keys).await?;
+        for ((key, _), outcome) in keys.iter().zip(&mut outcomes) {
+            if *outcome == Outcome::Restored && !self.announce_pause(key, terminal) {
+                *outcome = Outcome::Rejected(format!(
+                    "it would block {} so long that it can fail over",
+                    self.server.target
+                ));
+            }
+        }
         let missing = Vec::from_iter(outcomes.iter().positions(|outcome| *outcome == Outcome::Restored));
         let sizes = Vec::from_iter(missing.iter().map(|index| keys[*index].0.count_bytes()));
 
@@ -103,6 +116,21 @@ impl Owner {
             done += count;
         }
         Ok(outcomes)
+    }
+
+    /// Prints a caution if a key is huge. Returns whether the key may be sent, which a risk forbids unless the person accepts it.
+    fn announce_pause(&self, key: &SavedKey, terminal: Terminal) -> bool {
+        let size = KeySize::from_dump(&key.value);
+        if !size.is_huge() {
+            return true;
+        }
+
+        match find_pause(&self.view, &self.server.target, &quote_key(&key.name), size) {
+            Some(Harm::Risk(text)) => return terminal.accept_risk(text).is_ok(),
+            Some(Harm::Caution(text)) => terminal.print(&format!("Caution: {text}")),
+            None => {}
+        }
+        true
     }
 
     async fn send_keys(&mut self, keys: &[(&SavedKey, bool)]) -> Result<Vec<Outcome>> {
@@ -213,13 +241,7 @@ impl Owner {
 
         let info = self.server.read_info().await?;
         let _turn = question.lock().await;
-        match Overflow::from_info(&self.server.target, memory, &info) {
-            Overflow::Harmful(text) => terminal.accept_risk(text)?,
-            Overflow::Usual(text) => {
-                terminal.print(&format!("Caution: {text}"));
-                terminal.ask("Go on?").await?;
-            }
-        }
+        terminal.confirm_harm(describe_overflow(&self.server.target, memory, &info)).await?;
 
         self.minds_memory = false;
         Ok(sizes.len())

@@ -4,6 +4,7 @@ mod receipts;
 mod tally;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Instant;
 
 use futures_util::future::join_all;
@@ -18,6 +19,7 @@ use crate::terminal::Progress;
 use rce_cluster::model::address::Target;
 use rce_cluster::model::reply::Reply;
 use rce_cluster::model::slots::compute_slot;
+use rce_diagnosis::operations::huge_keys::{KeySize, choose_node_timeout};
 use rce_diagnosis::operations::routes::{Route, Routes, list_owners_awaiting_coverage};
 use rce_diagnosis::operations::topology::set::FULL_COVERAGE;
 use receipts::Receipts;
@@ -157,6 +159,8 @@ impl Restorer {
                     indices.push(index);
                     share.push((*key, needs_asking));
                     self.receipts.record(slot, target, database, key);
+                    let timeout = choose_node_timeout(&session.view, target, KeySize::from_dump(&key.value));
+                    session.raise_timeout_in_way_forward(timeout);
                 }
                 Err(outcome) => results.push((vec![index], Ok(vec![outcome]))),
             }
@@ -249,5 +253,5 @@ async fn connect(session: &Session, target: &Target, known: Option<Owner>) -> Re
     let snapshot = session.view.snapshots().find(|snapshot| snapshot.target == *target);
     let longest_value =
         snapshot.and_then(|node| node.unsigned_setting("proto-max-bulk-len")).unwrap_or(LONGEST_VALUE);
-    Ok(Owner::new(session.connect(target).await?, longest_value))
+    Ok(Owner::new(session.connect(target).await?, Arc::clone(&session.view), longest_value))
 }

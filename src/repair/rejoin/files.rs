@@ -182,11 +182,11 @@ pub(super) fn is_saved_by_group(session: &Session, node: NodeId) -> bool {
 async fn write_file(session: &mut Session, NodeFile { node, earlier, writer }: &mut NodeFile) -> Result<()> {
     let target = find_target(&session.view, &node.to_string())?;
     session.wait_for_server(&target, true).await?;
-    let keys = save::save_node(session, &target, writer).await;
-    if matches!(keys, Err(RepairError::Refused(_))) {
+    let copied = save::save_node(session, &target, writer).await;
+    if matches!(copied, Err(RepairError::Refused(_))) {
         session.set_way_forward([]);
     }
-    session.print(format!("Read {} of {target}.", format_keys(keys?)));
+    session.print(format!("Read {} of {target}.", format_keys(copied?.saved)));
     writer.finish().await?;
 
     if let Some(earlier) = earlier {

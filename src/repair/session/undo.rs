@@ -180,7 +180,9 @@ impl Session {
             ));
         }
 
-        if self.leaves_work(&error) {
+        if let Some(text) = &self.manual_way {
+            self.terminal.print_error(text);
+        } else if self.leaves_work(&error) {
             self.print_way_forward();
         } else {
             self.print_next_step(&error);

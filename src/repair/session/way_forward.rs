@@ -10,7 +10,7 @@ use rce_cluster::model::operator::EXPORTER;
 use rce_cluster::model::shell_quote::quote_for_shell;
 use rce_cluster::shard::{Promotion, check_promotion, failover_candidates};
 use rce_daemon::run::output::print_error;
-use rce_diagnosis::operations::arguments::{Assign, Operation, Repair};
+use rce_diagnosis::operations::arguments::{Assign, Operation, Repair, Set};
 use rce_diagnosis::operations::nodes::find_node;
 use rce_diagnosis::operations::topology::absent::advise_after_refusal;
 use rce_polling::config::Sources;
@@ -58,9 +58,25 @@ impl Session {
             return print_error("Way forward: no command can finish this. Run `check` for the next steps.");
         }
         print_error("Way forward: when the cause is gone and each shard has a working primary, run:");
-        for operation in &self.way_forward {
+        let mut operations = self.way_forward.clone();
+        if let Some(needed) = self.needed_node_timeout {
+            let usual = (self.first_view.node_timeout() * 1000.0).round() as u64;
+            operations.insert(0, set_node_timeout(needed));
+            operations.push(set_node_timeout(usual));
+        }
+        for operation in &operations {
             print_error(&format!("  $ {}", self.write_call(operation)));
         }
+    }
+
+    /// Makes the way forward raise `cluster-node-timeout` to at least these milliseconds, and set it back at its end.
+    pub(crate) fn raise_timeout_in_way_forward(&mut self, milliseconds: Option<u64>) {
+        self.needed_node_timeout = self.needed_node_timeout.max(milliseconds);
+    }
+
+    /// Sets the text that a failure prints in place of the commands of the way forward.
+    pub(crate) fn replace_way_forward(&mut self, text: String) {
+        self.manual_way = Some(text);
     }
 
     /// Prints the next step if an operation on the topology was refused, or a node did not reply.
@@ -93,8 +109,9 @@ impl Session {
             (Operation::Rejoin(_), Some(group)) => group.command.clone(),
             _ => Repair { operation: operation.clone(), ..self.command.clone() },
         };
+        let named = Vec::from_iter(call.operation.list_nodes().into_iter().cloned());
         for name in call.operation.list_primaries() {
-            self.name_successor(name);
+            self.name_successor(name, &named);
         }
         if let Operation::Assign(assign @ Assign { from: None, .. }) = &mut call.operation {
             assign.to.take_if(|name| self.has_left_with_unowned_keys(name));
@@ -117,14 +134,18 @@ impl Session {
         }
     }
 
-    /// If the named primary no longer serves slots, replaces `name` with the address of the node that has taken them over.
-    fn name_successor(&self, name: &mut String) {
+    /// If the named primary no longer serves slots, replaces `name` with the address of the node that has taken them over. A
+    /// successor among the `others` of the call is not named a second time.
+    fn name_successor(&self, name: &mut String, others: &[String]) {
+        let is_named = |owner: &Member| {
+            others.iter().any(|other| find_node(&self.view, other).is_ok_and(|node| node.id == owner.id))
+        };
         let Ok(named) = find_node(&self.first_view, name) else { return };
         if self.view.member(named.id).is_some_and(|node| node.is_up() && node.owns_slots()) {
             return;
         }
         if let Some(address) = find_owner(&self.view, &self.first_view, named)
-            .filter(|owner| owner.id != named.id)
+            .filter(|owner| owner.id != named.id && !is_named(owner))
             .and_then(|owner| self.write_address(owner))
         {
             *name = address;
@@ -143,15 +164,26 @@ impl Session {
 
     /// Formats the address of a node as an argument of `repair`, with `rediss://` if the cluster uses TLS.
     pub(crate) fn write_address(&self, node: &Member) -> Option<String> {
-        let target = node.replies_at()?;
+        node.replies_at().map(|target| self.write_target(target))
+    }
+
+    pub(crate) fn write_target(&self, target: &Target) -> String {
         let uses_tls = self.access.cluster().tls.is_some() && matches!(target, Target::Tcp(_));
-        Some(format!("{}{target}", if uses_tls { "rediss://" } else { "" }))
+        format!("{}{target}", if uses_tls { "rediss://" } else { "" })
     }
 
     /// Sets the operations that are printed as the way forward if the run fails. At first, that is the call itself.
     pub(crate) fn set_way_forward(&mut self, operations: impl IntoIterator<Item = Operation>) {
         self.way_forward = operations.into_iter().collect();
     }
+}
+
+fn set_node_timeout(milliseconds: u64) -> Operation {
+    Operation::Set(Set {
+        name: "cluster-node-timeout".to_owned(),
+        value: milliseconds.to_string(),
+        nodes: Vec::new(),
+    })
 }
 
 /// Finds the successor of the primary `earlier`: the primary that now has most of its slots, or else a primary that was its replica in

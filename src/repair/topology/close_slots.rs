@@ -11,7 +11,8 @@ use super::plans::{Attempts, CHANGED, REPEAT, agree, carry_out, run_plan, send};
 use crate::connection::LONG_REPLY_TIMEOUT;
 use crate::error::{RepairError, Result};
 use crate::key_file::batch::quote_key;
-use crate::keys::scanner::read_keys;
+use crate::keys::reads::read_keys;
+use crate::keys::sizes::classify_key;
 use crate::replicas::Replicas;
 use crate::session::{NODE_WAIT, PAUSE, Session};
 use crate::terminal::Progress;
@@ -19,17 +20,15 @@ use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::formats::{format_bytes, format_keys};
 use rce_cluster::model::slots::SlotSet;
 use rce_diagnosis::operations::arguments::CloseSlots;
+use rce_diagnosis::operations::decision::Harm;
+use rce_diagnosis::operations::huge_keys::find_pause;
 use rce_diagnosis::operations::key_access::list_databases;
 use rce_diagnosis::operations::nodes::find_target;
-use rce_diagnosis::operations::room::Overflow;
 use rce_diagnosis::operations::server_state::Reliance;
 use rce_diagnosis::operations::topology::close_slots::{
     decide_keep, decide_move, find_other_target, find_overflow, is_involved,
 };
-use rce_diagnosis::operations::topology::plan::{NodeCommand, Plan, Stop, list_nodes};
-
-/// A key of at least this size in bytes blocks both nodes noticeably while it moves.
-const HUGE_KEY: u64 = 16 << 20;
+use rce_diagnosis::operations::topology::plan::{NodeCommand, Plan, Stop};
 
 const FAILURE: &str = "Some slots are still open.";
 
@@ -121,15 +120,16 @@ async fn describe_keys(
 
     let mut keys = 0u64;
     let mut bytes = 0;
-    let mut huge = Vec::new();
+    let mut harms = Vec::new();
     for database in list_databases(&migration.info) {
         migration.select(database).await?;
         for slot in plan.terms.iter() {
             for (key, size) in migration.measure_keys(slot).await? {
                 keys += 1;
                 bytes += size;
-                if size >= HUGE_KEY {
-                    huge.push(format!("{} ({})", quote_key(&key), format_bytes(size)));
+                let size = classify_key(&mut migration.owner, &key, size, &SlotSet::new()).await?;
+                for node in [&migration.owner.target, &migration.target.target] {
+                    harms.extend(find_pause(&session.view, node, &quote_key(&key), size));
                 }
             }
         }
@@ -143,14 +143,12 @@ async fn describe_keys(
     plan.summary +=
         " A key on both nodes keeps the value of the owner, and the other value is saved to a file first.";
 
-    if !huge.is_empty() {
-        plan.cautions
-            .push(format!("Both nodes serve no client while a huge key moves: {}.", list_nodes(huge)));
-    }
-    match session.view.member(target).and_then(|target| find_overflow(&session.view, target, bytes)) {
-        Some(Overflow::Usual(text)) => plan.cautions.push(text),
-        Some(Overflow::Harmful(text)) => plan.risks.push(text),
-        None => {}
+    harms.extend(session.view.member(target).and_then(|target| find_overflow(&session.view, target, bytes)));
+    for harm in harms {
+        match harm {
+            Harm::Caution(text) => plan.cautions.push(text),
+            Harm::Risk(text) => plan.risks.push(text),
+        }
     }
 
     if keys > 0 && !session.has_backup() {

@@ -1,21 +1,18 @@
-//! The operations `forget`, `meet` and `resync`.
+//! The operations `forget` and `meet`.
 
 use std::cell::Cell;
 use std::time::{Duration, Instant};
 
-use super::plans::{Attempts, REPEAT, agree, carry_out, find_absent, run_plan, send, wait_for_nodes};
+use super::plans::{Attempts, REPEAT, agree, carry_out, find_absent, run_plan, wait_for_nodes};
 use super::servers::read_server;
-use crate::connection::LONG_REPLY_TIMEOUT;
 use crate::error::{RepairError, Result};
 use crate::session::{PAUSE, Session};
-use rce_cluster::model::cluster_nodes::NodeId;
-use rce_cluster::model::cluster_view::{ClusterView, Member};
-use rce_diagnosis::operations::arguments::{Forget, Meet, Operation, Resync, Wait};
+use rce_diagnosis::operations::arguments::{Forget, Meet};
 use rce_diagnosis::operations::decision::Refusal;
 use rce_diagnosis::operations::nodes::find_target;
 use rce_diagnosis::operations::server_state::Reliance;
-use rce_diagnosis::operations::topology::plan::{NodeCommand, Stop};
-use rce_diagnosis::operations::topology::{forget, meet, resync};
+use rce_diagnosis::operations::topology::plan::Stop;
+use rce_diagnosis::operations::topology::{forget, meet};
 
 /// How long `meet` keeps trying. It exceeds the minute for which a node ignores a peer after `CLUSTER FORGET`.
 const BAN_WAIT: Duration = Duration::from_secs(70);
@@ -116,82 +113,4 @@ pub(crate) async fn run_meet(session: &mut Session, arguments: &Meet) -> Result<
         &decide_lastingly,
     )
     .await
-}
-
-pub(crate) async fn run_resync(session: &mut Session, arguments: &Resync) -> Result<()> {
-    let id = session.wait_for_node(&arguments.node).await?;
-    let target = find_target(&session.view, &id.to_string())?;
-
-    let decide = async |session: &Session| {
-        let mut plan = match resync::decide(&session.view, id) {
-            Ok(plan) => plan,
-            stop => return Ok(stop),
-        };
-        let primary = read_server(session, &find_target(&session.view, &plan.terms.to_string())?).await?;
-        plan.commands.extend([
-            primary.write_meet(&target),
-            NodeCommand::new(&target, "CLUSTER REPLICATE").with(primary.id),
-        ]);
-        Ok(Ok(plan))
-    };
-    let Some(plan) = agree(session, &decide).await? else { return Ok(()) };
-    let [reset, meet, replicate] = &plan.commands[..] else {
-        return Err(RepairError::refuse("The plan is incomplete."));
-    };
-
-    let mut server = session.connect(&target).await?;
-    for command in [meet, replicate] {
-        server.check_permission(&command.words).await?;
-    }
-
-    let primary = find_target(&session.view, &plan.terms.to_string())?;
-    session.watch_as_announced(&primary, Reliance::RoleAndKeys).await?;
-    session.watch_as_announced(&target, Reliance::Process).await?;
-
-    // Once the node is reset, a repetition of this call would be refused. So the way forward is `repair meet`.
-    let guide = session
-        .view
-        .member(plan.terms)
-        .and_then(|primary| session.write_address(primary))
-        .unwrap_or_default();
-    session.set_way_forward([
-        Operation::Meet(Meet { guide, nodes: vec![arguments.node.clone()], as_replica: true }),
-        Operation::Wait(Wait { node: arguments.node.clone(), old_process: None }),
-    ]);
-
-    let earlier = session.count_undo();
-    session.add_undo(&target, &Vec::from_iter(replicate.words.iter().map(String::as_str)));
-    // The reset deletes all keys, which can take long. It is sent in one pipeline with `CLUSTER MEET`, so that an interruption cannot
-    // leave the node outside the cluster.
-    server.patience = LONG_REPLY_TIMEOUT;
-    session.has_changed = true;
-    server.call_all(&[&reset.words, &meet.words]).await?;
-
-    let knows_primary = |view: &ClusterView| {
-        view.member(id)?.row_of(plan.terms).filter(|row| row.is_voting_primary()).map(drop)
-    };
-    session.wait_for("the handshake", session.topology_wait(), knows_primary).await;
-    send(session, std::slice::from_ref(replicate)).await?;
-    session.forget_undo_since(earlier);
-    wait_for_sync(session, id).await
-}
-
-/// Waits until a replica acknowledges writes. The wait begins again while its full sync goes on.
-async fn wait_for_sync(session: &mut Session, id: NodeId) -> Result<()> {
-    let mut received = 0;
-    loop {
-        let outcome = session
-            .wait_for("the full sync", session.topology_wait(), |view| resync::find_outcome(view, id))
-            .await;
-        let read = session.view.member(id).and_then(Member::link).map_or(0, |link| link.sync_read_bytes);
-        match outcome {
-            Some(result) => return session.conclude(result.map_err(RepairError::Failed)?).await,
-            None if read > received => received = read,
-            None => {
-                return Err(RepairError::Failed(
-                    "The replica has no link yet. Its log has the reason.".to_owned(),
-                ));
-            }
-        }
-    }
 }

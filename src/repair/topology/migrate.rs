@@ -7,14 +7,15 @@ use super::servers::read_port;
 use crate::connection::{Connection, LONG_REPLY_TIMEOUT};
 use crate::error::{RepairError, Result};
 use crate::key_file::batch::SavedKey;
-use crate::keys::scanner::{call_for_keys, expect_size, read_keys};
+use crate::keys::reads::{expect_size, read_keys};
+use crate::keys::sizes::measure_keys;
 use crate::session::Session;
 use rce_cluster::model::address::Address;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::info::Info;
 use rce_cluster::model::reply::Reply;
 use rce_cluster::model::slots::SlotSet;
-use rce_diagnosis::operations::key_access::{BATCH_BYTES, choose_batch_bytes};
+use rce_diagnosis::operations::reply_room::{BATCH_BYTES, ReplyRoom};
 use rce_diagnosis::operations::topology::close_slots::compute_migrate_timeout;
 use rce_diagnosis::operations::topology::plan::NodeCommand;
 
@@ -72,9 +73,8 @@ impl Migration {
         let mut sizes = Vec::new();
         for keys in list_keys(&mut self.owner, slot).await?.chunks(BATCH_KEYS) {
             let names = Vec::from_iter(keys.iter().map(Vec::as_slice));
-            let replies =
-                call_for_keys(&mut self.owner, &[&["MEMORY", "USAGE"]], &names, &SlotSet::new()).await?;
-            sizes.extend(keys.iter().cloned().zip(replies.iter().map(|size| size.unsigned().unwrap_or(0))));
+            let measured = measure_keys(&mut self.owner, &names, &SlotSet::new()).await?;
+            sizes.extend(keys.iter().cloned().zip(measured));
         }
         Ok(sizes)
     }
@@ -96,7 +96,7 @@ impl Migration {
         doubles: &BTreeSet<Key>,
     ) -> &'a [(Key, u64)] {
         let replaces = keys.first().is_some_and(|(key, _)| doubles.contains(key));
-        let limit = choose_batch_bytes(&self.info);
+        let limit = ReplyRoom::from_info(&self.info).choose_batch_bytes();
         let mut bytes = 0;
         let fitting = keys.iter().take(BATCH_KEYS).take_while(|(key, size)| {
             bytes += size;

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use itertools::Itertools;
 use tokio::time::sleep;
 
+use crate::connection::OPEN_CONNECTIONS;
 use crate::disks::{TEST_DISK, test_disks};
 use crate::error::{RepairError, Result};
 use crate::session::{PAUSE, Session};
@@ -32,9 +33,6 @@ const CONFIRMATIONS: u32 = 3;
 /// The most lines of commands that are printed, except in a dry run.
 const PRINTED_COMMANDS: usize = 12;
 
-/// The most connections that are open at once.
-const OPEN_CONNECTIONS: usize = 64;
-
 /// Finds the id of a node that is expected to be down. The node that formerly had this address is preferred, because another server may
 /// reply there by now.
 pub(super) async fn find_absent(session: &Session, name: &str) -> Result<NodeId> {
@@ -54,7 +52,7 @@ pub(super) async fn wait_for_nodes(session: &mut Session, names: &[String]) -> R
 }
 
 /// Waits for a plan, prints it, and asks the person. After an answer, it polls and decides again, because the cluster may have
-/// changed. At last it tests the disks that may be full. Returns `None` if the work is done already.
+/// changed. At last it tests the disks. Returns `None` if the work is done already.
 pub(super) async fn agree<T: PartialEq>(
     session: &mut Session,
     decide: &impl AsyncFn(&Session) -> Result<Decision<T>>,
@@ -71,9 +69,9 @@ pub(super) async fn agree<T: PartialEq>(
 
     let limit = if session.terminal.is_dry_run { usize::MAX } else { PRINTED_COMMANDS };
     let mut announcement = plan.announce(limit);
-    let doubtful = Vec::from_iter(plan.list_doubtful_disks(&session.view).iter().map(Target::to_string));
-    if !doubtful.is_empty() {
-        announcement.commands.insert(0, (doubtful, TEST_DISK.join(" ")));
+    let tested = Vec::from_iter(plan.list_writing_servers(&session.view).iter().map(Target::to_string));
+    if !tested.is_empty() {
+        announcement.commands.insert(0, (tested, TEST_DISK.join(" ")));
     }
 
     let has_asked = session.confirm(&announcement).await?;
@@ -87,7 +85,7 @@ pub(super) async fn agree<T: PartialEq>(
         plan = new;
     }
 
-    test_disks(session, &plan.list_doubtful_disks(&session.view)).await?;
+    test_disks(session, &plan.list_writing_servers(&session.view)).await?;
     Ok(Some(plan))
 }
 

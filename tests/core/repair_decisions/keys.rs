@@ -9,10 +9,10 @@ use rce_cluster::model::service::{Service, ServiceFacts};
 use rce_cluster::model::slots::compute_slot;
 use rce_diagnosis::operations::decision::Refusal;
 use rce_diagnosis::operations::holds::{SyncSettings, check_release};
-use rce_diagnosis::operations::key_access::choose_batch_bytes;
 use rce_diagnosis::operations::managed::check_command;
 use rce_diagnosis::operations::nodes::find_node;
 use rce_diagnosis::operations::rejoin::{describe_membership, is_outdated_primary, list_possible_holders};
+use rce_diagnosis::operations::reply_room::ReplyRoom;
 use rce_diagnosis::operations::routes::{Route, Routes};
 
 use crate::common::scenario::Analyzer;
@@ -123,7 +123,8 @@ fn dead_node_is_found_by_its_address_and_its_id() {
 #[test]
 fn full_node_gets_small_batches() {
     let bytes = |limit: u64| {
-        choose_batch_bytes(&Info::parse(&format!("used_memory:1000000\r\nmaxmemory:{limit}\r\n")))
+        ReplyRoom::from_info(&Info::parse(&format!("used_memory:1000000\r\nmaxmemory:{limit}\r\n")))
+            .choose_batch_bytes()
     };
     assert_eq!([0, 1, 1_000_000_000].map(bytes), [1 << 20, 32 << 10, 1 << 20]);
 }

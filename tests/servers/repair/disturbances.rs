@@ -6,6 +6,7 @@ use std::fs;
 use super::harness::{
     Client, Fault, Operator, Running, await_info, boot, count_keys, cut_link, setting, write_keys,
 };
+use super::membership::fall_back_to_sync;
 use crate::common::real_servers::{Cluster, await_that, field, id, set, signal};
 
 /// The slot of the tag `b`, which the first of three primaries owns.
@@ -296,12 +297,7 @@ fn resync_fails_if_the_primary_is_flushed_meanwhile() {
     let replica = cluster.replica(0);
     write_keys(&cluster, primary, "b", "", 20);
 
-    assert_eq!(cluster.cli(primary, &["ACL", "SETUSER", "default", "-psync"]), "OK");
-    cluster.cli(primary, &["CLIENT", "KILL", "TYPE", "replica"]);
-    await_that("it uses SYNC", || cluster.cli(primary, &["INFO"]).contains("state=online,offset=0,"));
-    await_info(&cluster, replica, "master_link_status", "up");
-
-    assert_eq!(cluster.cli(primary, &["ACL", "SETUSER", "default", "+psync"]), "OK");
+    fall_back_to_sync(&cluster);
     set(&cluster, primary, "repl-diskless-sync-delay", "200");
 
     let running = operator.start(&format!("resync {replica} --yes"));

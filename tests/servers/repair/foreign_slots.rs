@@ -1,11 +1,10 @@
 //! `save` and `rejoin` for a node with keys in slots that its shard does not own.
 
-use std::path::Path;
-
 use super::harness::{
-    Client, Operator, all_settings, await_info, boot, count_keys, cut_link, setting, write_keys,
+    Client, Operator, all_settings, await_info, boot, count_keys, cut_link, has_databases, list_owners,
+    list_way_forward, setting, unassign, write_keys,
 };
-use crate::common::real_servers::{Cluster, Standalone, await_that, cli, set};
+use crate::common::real_servers::{Cluster, Standalone, await_that, cli, id, set};
 
 /// The slots of the tags `b` and `f`, and a tag whose slot stays. All belong to the first of three primaries.
 const SLOT_OF_B: &str = "3300";
@@ -33,17 +32,6 @@ fn boot_with_last_copy(settings: &str) -> Cluster {
     cluster
 }
 
-fn unassign(cluster: &Cluster, slot: &str) {
-    await_that("no node knows an owner", || {
-        let mut had_owner = false;
-        for node in cluster.nodes() {
-            let reply = cluster.cli(node, &["CLUSTER", "DELSLOTS", slot]);
-            had_owner |= reply == "OK";
-        }
-        !had_owner
-    });
-}
-
 /// Gives the slots of `b` and `f` to the second and the third primary, without their keys.
 fn give_slots_away(cluster: &Cluster) {
     for (slot, owner) in [(SLOT_OF_B, cluster.primary(1)), (SLOT_OF_F, cluster.primary(2))] {
@@ -58,24 +46,18 @@ fn give_slots_away(cluster: &Cluster) {
     }
 }
 
-/// Whether a replica leaves the keys of other slots out of `DBSIZE`, as Redis does since 8.4.
-fn hides_keys(cluster: &Cluster, replica: &str) -> bool {
-    count_keys(cluster, replica) < 30
-}
+/// Runs the first command of the printed way forward, and counts the keys in the RDB file that it writes.
+fn count_keys_in_own_file(cluster: &Cluster, operator: &Operator, node: &str, printed: &str) -> String {
+    let file = cluster.file(node, "dump.rdb");
+    operator.run(list_way_forward(printed)[0]).expect(0, &file);
 
-/// The slots of each node in the table of one node.
-fn list_owners(cluster: &Cluster, node: &str) -> Vec<String> {
-    let mut rows = Vec::new();
-    for line in cluster.cli(node, &["CLUSTER", "NODES"]).lines() {
-        let columns = Vec::from_iter(line.split(' '));
-        rows.push(format!("{} {} {}", columns[0], columns[3], columns[8..].join(" ")));
-    }
-    rows.sort();
-    rows
+    let copy = tempfile::tempdir().unwrap();
+    std::fs::copy(&file, copy.path().join("dump.rdb")).unwrap();
+    cli(&Standalone::with_copy_of(copy.path()).address, None, &["DBSIZE"])
 }
 
 #[test]
-fn replica_is_saved_with_its_keys_in_the_slots_of_other_shards() {
+fn replica_with_keys_in_the_slots_of_other_shards_is_saved_through_its_own_file() {
     skip_without_server!();
     let cluster = boot_with_last_copy("replica-serve-stale-data no");
     let replica = cluster.replica(0);
@@ -84,19 +66,18 @@ fn replica_is_saved_with_its_keys_in_the_slots_of_other_shards() {
     let settings = all_settings(&cluster, replica);
     let owners = list_owners(&cluster, replica);
 
-    operator.run(&format!("save {replica} keys --yes")).expect(0, "Saved 30 keys");
+    let printed = operator
+        .run(&format!("save {replica} keys --yes"))
+        .expect(1, "has 20 keys in slots that its shard does not own");
 
+    assert_eq!(std::fs::read_dir(operator.path("")).unwrap().count(), 0);
+    assert_eq!(count_keys_in_own_file(&cluster, &operator, replica, &printed), "30");
     assert_eq!(all_settings(&cluster, replica), settings);
-    await_that("the replica has its table back", || list_owners(&cluster, replica) == owners);
-
-    operator.run(&format!("restore keys {} --yes", cluster.primary(0))).expect(0, "30 keys restored");
-    let mut owner = Client::new(cluster.primary(1));
-    assert_eq!(owner.send(b"GET {b}\xff\0"), redis::Value::BulkString(b"\x00\xfe\r\n".to_vec()));
-    assert_eq!(owner.send(b"PEXPIRETIME {b}\xff\0"), redis::Value::Int(4_102_444_800_000));
+    assert_eq!(list_owners(&cluster, replica), owners);
 }
 
 #[test]
-fn primary_is_saved_with_its_keys_in_unassigned_slots() {
+fn primary_with_keys_in_unassigned_slots_is_saved_through_its_own_file() {
     skip_without_server!();
     let cluster = boot(Cluster::of(3, 0));
     let node = cluster.primary(0);
@@ -106,66 +87,94 @@ fn primary_is_saved_with_its_keys_in_unassigned_slots() {
     }
     unassign(&cluster, SLOT_OF_B);
     unassign(&cluster, SLOT_OF_F);
-    let owners = list_owners(&cluster, node);
 
-    operator.run(&format!("save {node} keys --dry-run")).expect(0, "CLUSTER ADDSLOTS");
-    operator.run(&format!("save {node} keys --yes")).expect(0, "Saved 15,000 keys");
+    operator.run(&format!("save {node} keys --dry-run")).expect(1, "has 10,000 keys");
+    let printed = operator.run(&format!("save {node} keys --yes")).expect(1, "in slots without an owner");
 
-    assert_eq!(count_keys(&cluster, node), 15_000);
-    for node in cluster.nodes() {
-        assert_eq!(list_owners(&cluster, node), owners);
-    }
+    assert_eq!(count_keys_in_own_file(&cluster, &operator, node, &printed), "15000");
 }
 
 #[test]
-fn rejoin_saves_keys_in_unassigned_slots_and_ends_the_hold() {
+fn unassigned_slots_without_keys_do_not_stop_a_save() {
+    skip_without_server!();
+    let cluster = boot(Cluster::of(3, 1));
+    let operator = Operator::new();
+    write_keys(&cluster, cluster.primary(0), KEPT_TAG, "", 10);
+    await_that("the replica has the keys", || count_keys(&cluster, cluster.replica(0)) == 10);
+    unassign(&cluster, SLOT_OF_B);
+
+    for (node, file) in [(cluster.primary(0), "primary"), (cluster.replica(0), "replica")] {
+        operator.run(&format!("save {node} {file} --yes")).expect(0, "Saved 10 keys");
+    }
+}
+
+/// Leaves a replica that waits at a hold with keys in an unassigned slot. Returns the call of `rejoin` for it.
+fn hold_with_unassigned_slot(cluster: &Cluster, operator: &Operator) -> String {
+    let primary = cluster.primary(0);
+    let replica = cluster.replica(0);
+    unassign(cluster, SLOT_OF_B);
+    operator.run(&format!("hold {primary} --yes")).expect(0, "holds back");
+    set(cluster, replica, "masterauth", "");
+    format!("rejoin {replica} --primary {primary} --file keys --no-restore --yes")
+}
+
+#[test]
+fn rejoin_keeps_the_hold_until_a_person_has_copied_the_own_file() {
     skip_without_server!();
     let cluster = boot_with_last_copy("appendonly no");
-    let primary = cluster.primary(0);
     let replica = cluster.replica(0);
     let operator = Operator::new();
-    unassign(&cluster, SLOT_OF_B);
-    let is_hiding = hides_keys(&cluster, replica);
-    operator.run(&format!("hold {primary} --yes")).expect(0, "holds back");
-    set(&cluster, replica, "masterauth", "");
+    let call = hold_with_unassigned_slot(&cluster, &operator);
 
-    let rejoin =
-        operator.run(&format!("rejoin {replica} --primary {primary} --file keys --no-restore --yes"));
+    let printed = operator.run(&call).expect(1, "has 10 keys in slots that its shard does not own");
 
-    let printed = rejoin.expect(0, "its link is up");
-    assert_eq!(setting(&cluster, primary, "repl-diskless-sync-delay"), "0");
-    assert_eq!(count_keys(&cluster, replica), 0);
-    if is_hiding {
-        let directory = cluster.file(replica, "appendonlydir");
-        assert!(printed.contains("Read 20 keys"), "{printed}");
-        assert!(printed.contains(&directory), "{printed}");
-        let copy = Standalone::with_files(Path::new(&directory).parent().unwrap());
-        assert_eq!(cli(&copy.address, None, &["DBSIZE"]), "30");
-    } else {
-        assert!(printed.contains("Read 30 keys"), "{printed}");
-    }
+    assert_ne!(setting(&cluster, cluster.primary(0), "repl-diskless-sync-delay"), "0");
+    assert_eq!(count_keys_in_own_file(&cluster, &operator, replica, &printed), "30");
+    operator.run(list_way_forward(&printed)[1]).expect(0, "allows full syncs again");
+    await_info(&cluster, replica, "master_link_status", "up");
 }
 
 #[test]
-fn hold_stays_only_while_a_sync_would_delete_the_last_copy_of_hidden_keys() {
+fn rejoin_saves_all_keys_once_their_slots_are_back() {
     skip_without_server!();
     let cluster = boot_with_last_copy("appendonly yes");
-    let primary = cluster.primary(0);
     let replica = cluster.replica(0);
     let operator = Operator::new();
-    unassign(&cluster, SLOT_OF_B);
-    let is_hiding = hides_keys(&cluster, replica);
-    operator.run(&format!("hold {primary} --yes")).expect(0, "holds back");
-    set(&cluster, replica, "masterauth", "");
-    let call = format!("rejoin {replica} --primary {primary} --file keys --no-restore --yes");
+    let call = hold_with_unassigned_slot(&cluster, &operator);
+    operator.run(&call).expect(1, "No client can read such keys");
 
-    if is_hiding {
-        operator.run(&call).expect(1, "Give the slots an owner");
-        assert_ne!(setting(&cluster, primary, "repl-diskless-sync-delay"), "0");
-        assert_eq!(cluster.cli(primary, &["CLUSTER", "ADDSLOTS", SLOT_OF_B]), "OK");
-        await_that("the replica shows all keys", || count_keys(&cluster, replica) == 30);
-    }
+    assert_eq!(cluster.cli(cluster.primary(0), &["CLUSTER", "ADDSLOTS", SLOT_OF_B]), "OK");
+    await_that("the replica knows the owner", || {
+        cluster.cli(replica, &["CLUSTER", "INFO"]).contains("cluster_state:ok")
+    });
 
     operator.run(&call).expect(0, "Read 30 keys");
     await_info(&cluster, replica, "master_link_status", "up");
+}
+
+#[test]
+fn shard_is_saved_during_an_atomic_import() {
+    skip_without_server!();
+    if !has_databases() {
+        return;
+    }
+    let cluster = boot(Cluster::of(3, 1));
+    let target = cluster.primary(0);
+    let source = cluster.primary(2);
+    let slot = cluster.cli(source, &["CLUSTER", "KEYSLOT", "a"]);
+    await_info(&cluster, cluster.replica(0), "master_link_status", "up");
+    write_keys(&cluster, target, "b", "", 100);
+    write_keys(&cluster, source, "a", "", 10_000);
+    set(&cluster, source, "rdb-key-save-delay", "1000");
+    cluster
+        .cli(source, &["CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", &slot, &slot, "NODE", &id(&cluster, target)]);
+    await_that("keys arrive", || {
+        cluster.cli(cluster.replica(0), &["CLUSTER", "COUNTKEYSINSLOT", &slot]) != "0"
+    });
+
+    for node in [target, cluster.replica(0)] {
+        Operator::new().run(&format!("save {node} keys --yes")).expect(0, "Saved 100 keys");
+    }
+
+    await_that("the import succeeds", || count_keys(&cluster, target) == 10_100);
 }

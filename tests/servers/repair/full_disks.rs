@@ -1,8 +1,8 @@
 //! A server exits if it cannot write its `nodes.conf`. No operation may make it write that file while its disk is failing.
 
-use super::harness::{Operator, await_info, boot, count_keys};
+use super::harness::{Operator, await_info, block_file, boot, count_keys};
 use super::orphans::boot_with_orphans;
-use crate::common::real_servers::{Cluster, id};
+use crate::common::real_servers::{Cluster, await_that, id};
 
 /// The files that a node cannot write while its disk is broken.
 const FILES: [&str; 2] = ["dump.rdb", "nodes.conf"];
@@ -10,9 +10,7 @@ const FILES: [&str; 2] = ["dump.rdb", "nodes.conf"];
 /// Puts directories in place of the files of a node, and lets a save fail.
 fn break_disk(cluster: &Cluster, node: &str) {
     for name in FILES {
-        let file = cluster.file(node, name);
-        std::fs::remove_file(&file).unwrap_or_default();
-        std::fs::create_dir(&file).unwrap();
+        block_file(cluster, node, name);
     }
 
     cluster.cli(node, &["BGSAVE"]);
@@ -67,7 +65,7 @@ fn topology_stays_while_any_member_has_a_broken_disk() {
     let guide = cluster.primary(0);
     let bystander = cluster.primary(1);
     let operator = Operator::new();
-    break_disk(&cluster, bystander);
+    block_file(&cluster, bystander, "nodes.conf");
 
     operator
         .run(&format!("meet {guide} {new} --yes"))
@@ -83,10 +81,29 @@ fn orphaned_keys_are_not_read_from_a_node_with_a_broken_disk() {
     let cluster = boot_with_orphans();
     let node = cluster.primary(0);
     let operator = Operator::new();
-    break_disk(&cluster, node);
+    block_file(&cluster, node, "nodes.conf");
 
     for call in [format!("save {node} keys --yes"), format!("move-orphans {node} --yes")] {
-        operator.run(&call).expect(1, "repair its disk first");
+        operator.run(&call).expect(1, "Repair its disk first");
         assert_eq!(count_keys(&cluster, node), 55);
     }
+}
+
+#[test]
+fn no_node_is_forgotten_while_a_disk_is_broken_and_no_save_has_failed_yet() {
+    skip_without_server!();
+    let cluster = boot(Cluster::of(3, 1));
+    let node = cluster.primary(0);
+    let ghost = id(&cluster, cluster.replica(1));
+    cluster.kill(cluster.replica(1));
+    await_that("the node has written the failure", || {
+        cluster.cli(node, &["CLUSTER", "NODES"]).contains("slave,fail ")
+    });
+    block_file(&cluster, node, "nodes.conf");
+
+    Operator::new()
+        .run(&format!("forget {ghost} --seed {node} --yes"))
+        .expect(1, &format!("{node} cannot save its nodes.conf"));
+
+    assert_eq!(cluster.cli(node, &["PING"]), "PONG");
 }

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use tempfile::TempDir;
 
-use crate::common::real_servers::{Cluster, Shape, await_that, end, field, server, signal};
+use crate::common::real_servers::{Cluster, Shape, await_that, end, field, server, set, signal};
 
 /// Boots a cluster that fails over quickly.
 pub(super) fn boot(shape: Shape) -> Cluster {
@@ -104,16 +104,20 @@ impl Operator {
     /// Runs the commands that a failed run has printed. There must be some, and each must succeed.
     #[track_caller]
     pub(super) fn follow_way_forward(&self, printed: &str) {
-        let (_, rest) = printed.split_once("Way forward").unwrap();
-        let calls = Vec::from_iter(
-            rest.lines().filter_map(|line| line.strip_prefix("  $ redis-cluster-exporter repair ")),
-        );
+        let calls = list_way_forward(printed);
         assert!(!calls.is_empty());
 
         for call in calls {
             self.run(call).expect(0, "");
         }
     }
+}
+
+/// The arguments of the commands that a failed run has printed.
+#[track_caller]
+pub(super) fn list_way_forward(printed: &str) -> Vec<&str> {
+    let (_, rest) = printed.split_once("Way forward").unwrap();
+    rest.lines().filter_map(|line| line.strip_prefix("  $ redis-cluster-exporter repair ")).collect()
 }
 
 /// A run that waits for an answer.
@@ -230,11 +234,7 @@ pub(super) struct Broken<'a> {
 impl Fault {
     /// The faults to test: all in the long run, else this one.
     pub(super) fn or_all(self) -> Vec<Self> {
-        if std::env::var("REPAIR").is_ok_and(|value| value == "full") {
-            vec![Self::Killed, Self::Frozen, Self::BlackHoled]
-        } else {
-            vec![self]
-        }
+        if is_long_run() { vec![Self::Killed, Self::Frozen, Self::BlackHoled] } else { vec![self] }
     }
 
     pub(super) fn apply<'a>(self, cluster: &'a Cluster, node: &'a str) -> Broken<'a> {
@@ -350,4 +350,50 @@ pub(super) fn list_errors(cluster: &Cluster) -> Vec<String> {
         errors.extend(reply.lines().filter(|line| line.starts_with("errorstat_")).map(str::to_owned));
     }
     errors
+}
+
+/// Removes a slot from the tables of all nodes.
+pub(super) fn unassign(cluster: &Cluster, slot: &str) {
+    await_that("no node knows an owner", || {
+        let mut had_owner = false;
+        for node in cluster.nodes() {
+            let reply = cluster.cli(node, &["CLUSTER", "DELSLOTS", slot]);
+            had_owner |= reply == "OK";
+        }
+        !had_owner
+    });
+}
+
+/// The id, the primary, the epoch and the slots of each node in the table of one node. A replica shows the epoch of its primary only after
+/// a while, so its own is left out.
+pub(super) fn list_owners(cluster: &Cluster, node: &str) -> Vec<String> {
+    let mut rows = Vec::new();
+    for line in cluster.cli(node, &["CLUSTER", "NODES"]).lines() {
+        let columns = Vec::from_iter(line.split(' '));
+        let epoch = if columns[3] == "-" { columns[6] } else { "" };
+        rows.push(format!("{} {} {epoch} {}", columns[0], columns[3], columns[8..].join(" ")));
+    }
+    rows.sort();
+    rows
+}
+
+/// Puts a directory in place of a file of a node, so that the node cannot write it.
+pub(super) fn block_file(cluster: &Cluster, node: &str, name: &str) {
+    let file = cluster.file(node, name);
+    std::fs::remove_file(&file).unwrap_or_default();
+    std::fs::create_dir(&file).unwrap();
+}
+
+/// Makes a node a cache with this much free memory, whose replies are as large as its values.
+pub(super) fn limit_memory(cluster: &Cluster, node: &str, free: f64) {
+    let used = cluster.number(node, &["INFO"], "used_memory")
+        - cluster.number(node, &["INFO"], "mem_not_counted_for_evict");
+    set(cluster, node, "rdbcompression", "no");
+    set(cluster, node, "maxmemory-policy", "allkeys-lru");
+    set(cluster, node, "maxmemory", &(used + free).to_string());
+}
+
+/// Whether this is the long run, which tests all combinations.
+pub(super) fn is_long_run() -> bool {
+    std::env::var("REPAIR").is_ok_and(|value| value == "full")
 }

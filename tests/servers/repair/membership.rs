@@ -1,6 +1,6 @@
 //! `forget`, `meet`, `resync`, `set` and `copy-functions`, and the refusal on a managed service.
 
-use super::harness::{Fault, Operator, await_info, boot, count_keys, setting, write_keys};
+use super::harness::{Client, Fault, Operator, await_info, boot, count_keys, setting, write_keys};
 use crate::common::real_servers::{Cluster, await_that, id};
 
 #[test]
@@ -81,22 +81,56 @@ fn meet_refuses_another_cluster_and_a_broken_node_and_outlasts_a_ban() {
     });
 }
 
+/// Makes the first replica fall back to `SYNC`, with which it acknowledges no writes.
+pub(super) fn fall_back_to_sync(cluster: &Cluster) {
+    let primary = cluster.primary(0);
+    assert_eq!(cluster.cli(primary, &["ACL", "SETUSER", "default", "-psync"]), "OK");
+    cluster.cli(primary, &["CLIENT", "KILL", "TYPE", "replica"]);
+    await_that("it uses SYNC", || cluster.cli(primary, &["INFO"]).contains("state=online,offset=0,"));
+    await_info(cluster, cluster.replica(0), "master_link_status", "up");
+    assert_eq!(cluster.cli(primary, &["ACL", "SETUSER", "default", "+psync"]), "OK");
+}
+
+#[test]
+fn replica_that_crashes_just_after_its_reset_takes_no_slots() {
+    skip_without_server!();
+    let cluster = boot(Cluster::of(3, 1));
+    let primary = cluster.primary(0);
+    let replica = cluster.replica(0);
+    let operator = Operator::new();
+    write_keys(&cluster, primary, "b", "old", 20);
+    await_that("the replica has the keys", || count_keys(&cluster, replica) == 20);
+    fall_back_to_sync(&cluster);
+    assert_eq!(cluster.cli(replica, &["SAVE"]), "OK");
+    write_keys(&cluster, primary, "b", "new", 20);
+
+    let mut watcher = Client::new(replica);
+    let running = operator.start(&format!("resync {replica} --yes"));
+    while format!("{:?}", watcher.send("ROLE")).contains("slave") {}
+    cluster.kill(replica);
+    cluster.start(replica);
+
+    let printed = running.wait().expect(1, "Way forward");
+    operator.follow_way_forward(&printed);
+    assert_eq!([primary, replica].map(|node| count_keys(&cluster, node)), [40, 40]);
+    assert_eq!(cluster.myself(primary)[2], "myself,master");
+}
+
 #[test]
 fn replica_that_uses_sync_is_reset_and_attached_again() {
     skip_without_server!();
     let cluster = boot(Cluster::of(3, 1));
     let primary = cluster.primary(0);
     let replica = cluster.replica(0);
+    let old_id = id(&cluster, replica);
     let operator = Operator::new();
-
     write_keys(&cluster, primary, "b", "", 20);
-    assert_eq!(cluster.cli(primary, &["ACL", "SETUSER", "default", "-psync"]), "OK");
-    cluster.cli(primary, &["CLIENT", "KILL", "TYPE", "replica"]);
-    await_that("it uses SYNC", || cluster.cli(primary, &["INFO"]).contains("state=online,offset=0,"));
-    await_info(&cluster, replica, "master_link_status", "up");
-    assert_eq!(cluster.cli(primary, &["ACL", "SETUSER", "default", "+psync"]), "OK");
+    fall_back_to_sync(&cluster);
 
-    operator.run(&format!("resync {replica} --yes")).expect(0, "acknowledges its writes");
+    operator.run(&format!("resync {old_id} --seed {replica} --yes")).expect(0, "acknowledges its writes");
+    for node in cluster.nodes() {
+        assert!(!cluster.cli(node, &["CLUSTER", "NODES"]).lines().any(|row| row.starts_with(&old_id)));
+    }
     assert_eq!(count_keys(&cluster, replica), 20);
     operator.run(&format!("resync {replica}")).expect(0, "acknowledges its writes");
 

@@ -1,4 +1,5 @@
-//! The operations of `repair` on real servers. With `REPAIR=full`, a node is away in each way, and not only in one.
+//! The operations of `repair` on real servers. With `REPAIR=full`, a node is away in each way, and not only in one, and
+//! each read meets each hard node.
 
 /// Ends a test with a message if no server is installed. In CI, the test fails instead.
 macro_rules! skip_without_server {
@@ -19,6 +20,7 @@ mod full_disks;
 mod guarantees;
 mod harness;
 mod holds;
+mod huge_keys;
 mod if_lost;
 mod incidents;
 mod logins;
@@ -26,6 +28,7 @@ mod membership;
 mod orphans;
 mod pods;
 mod promote;
+mod reads;
 mod rejoins;
 mod restarts;
 mod restores;

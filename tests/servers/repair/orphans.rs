@@ -6,21 +6,25 @@ use crate::common::real_servers::{Cluster, await_that, id};
 /// Leaves 50 keys on the first primary in a slot of the second, which has 10 of them, too.
 pub(super) fn boot_with_orphans() -> Cluster {
     let cluster = boot(Cluster::of(3, 0).conf("cluster-require-full-coverage no"));
+    write_orphans(&cluster);
+    cluster
+}
+
+pub(super) fn write_orphans(cluster: &Cluster) {
     let node = cluster.primary(0);
     let owner = cluster.primary(1);
     let slot = cluster.cli(node, &["CLUSTER", "KEYSLOT", "c"]);
     let mut client = Client::new(node);
 
-    write_keys(&cluster, node, "b", "", 5);
-    write_keys(&cluster, owner, "c", "", 10);
+    write_keys(cluster, node, "b", "", 5);
+    write_keys(cluster, owner, "c", "", 10);
 
-    client.send(format!("CLUSTER SETSLOT {slot} IMPORTING {}", id(&cluster, owner)));
+    client.send(format!("CLUSTER SETSLOT {slot} IMPORTING {}", id(cluster, owner)));
     for number in 1..=50 {
         client.send("ASKING");
         client.send(format!("SET {{c}}{number} orphaned"));
     }
     client.send(format!("CLUSTER SETSLOT {slot} STABLE"));
-    cluster
 }
 
 fn has_open_slot(cluster: &Cluster) -> bool {

@@ -5,7 +5,8 @@ use std::path::Path;
 use std::process::{Child, Stdio};
 
 use super::harness::{
-    Client, Fault, Operator, all_settings, await_info, boot, count_keys, setting, write_keys,
+    Client, Fault, Operator, all_settings, await_info, boot, count_keys, limit_memory, list_way_forward,
+    setting, write_keys,
 };
 use crate::common::real_servers::{Cluster, Standalone, await_that, cli, set, signal};
 
@@ -97,18 +98,78 @@ fn full_node_evicts_nothing_while_it_is_saved() {
     let cluster = boot(Cluster::of(3, 0));
     let node = cluster.primary(0);
     let mut client = Client::new(cluster.primary(0));
-    set(&cluster, node, "rdbcompression", "no");
     for number in 0..2000 {
         client.send(format!("SETRANGE {{b}}{number} 5000 x"));
     }
 
-    let used = cluster.number(node, &["INFO"], "used_memory");
-    set(&cluster, node, "maxmemory-policy", "allkeys-lru");
-    set(&cluster, node, "maxmemory", &(used + 700_000.0).to_string());
+    limit_memory(&cluster, node, 700_000.0);
 
     Operator::new().run(&format!("save {node} keys --yes")).expect(0, "Saved 2,000 keys");
 
     assert_eq!(count_keys(&cluster, node), 2000);
+}
+
+#[test]
+fn key_that_does_not_fit_is_named_before_any_key_is_read() {
+    skip_without_server!();
+    let cluster = boot(Cluster::of(3, 0));
+    let node = cluster.primary(0);
+    let operator = Operator::new();
+    write_keys(&cluster, node, "b", "", 5000);
+    Client::new(node).send("SETRANGE {b}report 4000000 x");
+    limit_memory(&cluster, node, 2e6);
+
+    operator.run(&format!("save {node} keys --dry-run")).expect(1, "The key \"{b}report\" has");
+    let printed = operator.run(&format!("save {node} keys --yes")).expect(1, "makes it evict keys");
+    assert!(!cluster.cli(node, &["INFO", "commandstats"]).contains("cmdstat_dump"));
+    operator.run(list_way_forward(&printed)[0]).expect(0, "It has 5,001 keys");
+
+    set(&cluster, node, "maxmemory-policy", "noeviction");
+    operator.run(&format!("save {node} keys --yes")).expect(1, "makes it refuse writes");
+    operator.run(&format!("save {node} keys --yes --accept-risk")).expect(0, "Saved 5,001 keys");
+}
+
+#[test]
+fn saved_keys_stay_idle_where_the_server_allows_that() {
+    skip_without_server!();
+    let cluster = boot(Cluster::of(3, 0));
+    let node = cluster.primary(0);
+    let mut client = Client::new(node);
+    let has_no_touch = client.try_send("CLIENT NO-TOUCH ON").is_ok();
+    let idle_time = || cluster.cli(node, &["OBJECT", "IDLETIME", "{b}1"]).parse::<u64>().unwrap();
+    write_keys(&cluster, node, "b", "", 1);
+    await_that("the key is idle", || idle_time() >= 3);
+
+    Operator::new().run(&format!("save {node} keys --yes")).expect(0, "Saved 1 key");
+
+    assert!(!has_no_touch || idle_time() >= 3);
+    assert!(
+        !cluster.cli(node, &["INFO", "errorstats"]).contains("count=2"),
+        "no command that the server lacks"
+    );
+}
+
+#[test]
+fn killed_save_leaves_no_file_that_looks_whole() {
+    skip_without_server!();
+    let cluster = boot(Cluster::of(3, 0));
+    let node = cluster.primary(0);
+    let operator = Operator::new();
+    write_keys(&cluster, node, "b", "", 200_000);
+    let list_files =
+        || Vec::from_iter(std::fs::read_dir(operator.path("")).unwrap().map(|file| file.unwrap().path()));
+
+    let running = operator.start(&format!("save {node} keys --yes"));
+    await_that("keys are written", || list_files().iter().any(|file| file.metadata().unwrap().len() > 1000));
+    drop(running.interrupt("KILL"));
+
+    assert!(!operator.path("keys").exists());
+    std::fs::rename(&list_files()[0], operator.path("renamed")).unwrap();
+    operator.run("saved").expect(0, ", incomplete, saved from");
+
+    std::fs::remove_file(operator.path("renamed")).unwrap();
+    operator.run(&format!("save {node} keys --yes")).expect(0, "Saved 200,000 keys");
+    assert!(!operator.run("saved").expect(0, "keys: ").contains("incomplete"));
 }
 
 #[test]

@@ -51,7 +51,7 @@ pub(super) fn save_copy(call: &Call<'_>) -> Finding {
         .with_nodes(role::EMPTIED, emptied)
 }
 
-/// Whether a running node may have keys that clients cannot read, so that `repair save` would miss them. A replica serves only the keys in
+/// Whether a running node may have keys that clients cannot read, so that `repair save` would refuse a file. A replica serves only the keys in
 /// the slots of its primary, and a primary serves no keys in slots without an owner.
 fn may_withhold_keys(node: &Member, view: &ClusterView) -> bool {
     if node.is_primary()
@@ -61,7 +61,8 @@ fn may_withhold_keys(node: &Member, view: &ClusterView) -> bool {
     }
 
     let primary = node.own_row().and_then(|row| row.primary);
-    primary.is_some_and(|id| node.row_of(id).is_none_or(|row| row.slots.is_empty()))
+    node.has_foreign_keys()
+        || primary.is_some_and(|id| node.row_of(id).is_none_or(|row| row.slots.is_empty()))
         || view.primary_of(node).is_some_and(|primary| count_extra_keys(primary, node) > 0)
 }
 

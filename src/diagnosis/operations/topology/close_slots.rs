@@ -7,7 +7,8 @@ use super::absent::describe_absent_nodes;
 use super::assign::Census;
 use super::plan::{Decision, NodeCommand, Plan, Stop, find_replying, list_nodes};
 use super::requirements::require_agreement;
-use crate::operations::room::Overflow;
+use crate::operations::decision::Harm;
+use crate::operations::room::describe_overflow;
 use rce_cluster::model::cluster_nodes::{NodeId, OpenSlot, SlotDirection};
 use rce_cluster::model::cluster_view::{ClusterView, Member, find_hidden_owners};
 use rce_cluster::model::plural::format_count;
@@ -21,13 +22,13 @@ pub fn compute_migrate_timeout(view: &ClusterView) -> Duration {
 
 /// What would happen to the target if it got keys that take `bytes` on their owner. Returns `None` if the target has room for them, or if
 /// its memory is not known.
-pub fn find_overflow(view: &ClusterView, target: &Member, bytes: u64) -> Option<Overflow> {
+pub fn find_overflow(view: &ClusterView, target: &Member, bytes: u64) -> Option<Harm> {
     if bytes == 0 {
         return None;
     }
 
     let memory = MemoryUse::from_member(view, target)?;
-    (memory.measure_room()? < bytes).then_some(Overflow::from_info(target, memory, target.info()?))
+    (memory.measure_room()? < bytes).then_some(describe_overflow(target, memory, target.info()?))
 }
 
 /// Whether `node` has open slots, or is the peer in an open slot of `owner`. [`decide_keep`] needs the key counts of these nodes.

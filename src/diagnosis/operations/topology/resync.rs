@@ -1,7 +1,7 @@
 //! Decides whether a replica can be reset so that it gets a new full sync. That repairs a replica that uses `SYNC`, or lacks most keys.
 
-use super::plan::{Decision, NodeCommand, Plan, Stop, find_replying};
-use super::requirements::require_connected;
+use super::plan::{Decision, NodeCommand, Plan, Stop, find_replying, list_nodes};
+use super::requirements::{list_connected, require_connected};
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::formats::format_keys;
@@ -9,8 +9,12 @@ use rce_cluster::model::node_snapshot::ConnectedReplica;
 use rce_cluster::model::plural::format_count;
 use rce_cluster::shard::{find_missing_keys, is_loss, is_serving, list_complete_replicas};
 
-/// Decides how to resync a replica. The `terms` of the plan name its primary. The commands that attach it again are not part of
-/// the plan, because they need the announced address of the primary.
+/// The reset empties only the memory, so after a crash the node claims the slots of the keys in its files. `HARD` gives it the epoch 0,
+/// with which that claim loses, and a new id.
+pub const RESET: &str = "CLUSTER RESET HARD";
+
+/// Decides how to resync a replica. The `terms` of the plan name its primary. The commands after the reset are not part of the plan,
+/// because they need the announced address of the primary.
 pub fn decide(view: &ClusterView, id: NodeId) -> Decision<NodeId> {
     let (node, target) = find_replying(view, id)?;
     let Some(primary) = node.primary else {
@@ -30,23 +34,43 @@ pub fn decide(view: &ClusterView, id: NodeId) -> Decision<NodeId> {
 
     let own = node.keys().unwrap_or(0);
     let left = primary.keys().unwrap_or(0);
-    let summary = format!("{node} is reset, and copies {primary} again.");
-    let mut plan = Plan::new(summary, vec![NodeCommand::new(target, "CLUSTER RESET")], primary.id);
+    let summary = format!("{node} is reset, gets a new id, and copies {primary} again.");
+    let mut commands = write_epoch_bumps(view);
+    commands.push(NodeCommand::new(target, RESET));
+    let mut plan = Plan::new(summary, commands, primary.id);
     let others = list_complete_replicas(view, primary).filter(|other| other.id != node.id).count();
+    let keepers = match others {
+        0 => format!("{primary} fails"),
+        _ => format!("{primary} and its {} fail", format_count(others, "other replica")),
+    };
     plan.cautions.push(format!(
-        "{node} deletes its {}. Until its full sync has ended, they are lost if {primary} and its {} fail.",
-        format_keys(own),
-        format_count(others, "other replica")
+        "{node} deletes its {}. Until its full sync has ended, they are lost if {keepers}.",
+        format_keys(own)
     ));
-    // The reset empties only the memory. A primary claims each slot in which it loads keys, and this node may have the higher epoch.
-    plan.cautions.push(format!(
-        "If {node} stops before it is a replica again, move its RDB and AOF files away before you start it. With its old keys, it can \
-         take slots from {primary}."
-    ));
+    let silent = Vec::from_iter(view.members.iter().filter(|member| !member.is_up()));
+    if !silent.is_empty() {
+        plan.cautions.push(format!(
+            "These nodes do not reply, and keep the old id: {}. When they are back, run `repair forget {id}`.",
+            list_nodes(silent)
+        ));
+    }
     if is_loss(own, left) {
         plan.risks.push(format!("{node} has {}, and {primary} has only {left}.", format_keys(own)));
     }
     Ok(plan)
+}
+
+/// Gives a higher epoch to each primary with the epoch 0. If two primaries have the same epoch, one of them takes the highest, and that
+/// could be the reset node.
+pub fn write_epoch_bumps(view: &ClusterView) -> Vec<NodeCommand> {
+    let primaries = list_connected(view).filter(|node| node.is_primary() && node.config_epoch == 0);
+    primaries.filter_map(Member::replies_at).map(|at| NodeCommand::new(at, "CLUSTER BUMPEPOCH")).collect()
+}
+
+/// Removes the old id of a reset node from the other nodes that reply.
+pub fn write_forgets(view: &ClusterView, old: NodeId) -> Vec<NodeCommand> {
+    let others = view.members.iter().filter(|node| node.id != old && node.row_of(old).is_some());
+    others.filter_map(Member::replies_at).map(|at| NodeCommand::new(at, "CLUSTER FORGET").with(old)).collect()
 }
 
 /// Succeeds if a primary can give its replica a full sync now.

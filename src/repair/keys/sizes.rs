@@ -1,0 +1,85 @@
+//! Measures the memory of keys, before they are read or moved.
+
+use itertools::Itertools;
+
+use super::reads::{KEY, call_for_keys};
+use crate::connection::Connection;
+use crate::error::Result;
+use rce_cluster::model::slots::SlotSet;
+use rce_diagnosis::operations::huge_keys::{HUGE_BYTES, KeySize};
+
+/// The first measurement looks at this many elements of each key, so that a pipeline of large keys does not block the server.
+const SAMPLES: &str = "1024";
+
+/// A key with more elements than that has at least this many bytes. Such a key is measured again, with all its elements.
+const SAMPLED_BYTES: u64 = 8 << 10;
+
+/// A key of this size keeps its estimate, because looking at all its elements would block the server.
+const UNMEASURABLE_BYTES: u64 = 256 << 20;
+
+/// Returns the bytes of memory of each key, or 0 if it is gone. `importing` are the slots that need `ASKING`.
+pub(crate) async fn measure_keys(
+    server: &mut Connection,
+    names: &[&[u8]],
+    importing: &SlotSet,
+) -> Result<Vec<u64>> {
+    let mut sizes = read_usage(server, names, importing, SAMPLES).await?;
+    let sampled =
+        sizes.iter().positions(|size| (SAMPLED_BYTES..UNMEASURABLE_BYTES).contains(size)).collect_vec();
+
+    let mut rest = &sampled[..];
+    while !rest.is_empty() {
+        let (group, later) = rest.split_at(count_within(rest.iter().map(|index| sizes[*index]), HUGE_BYTES));
+        let group_names = group.iter().map(|index| names[*index]).collect_vec();
+        for (index, size) in group.iter().zip(read_usage(server, &group_names, importing, "0").await?) {
+            sizes[*index] = size;
+        }
+        rest = later;
+    }
+    Ok(sizes)
+}
+
+/// Counts the leading sizes whose sum stays within `limit`. The first one always counts.
+pub(crate) fn count_within(sizes: impl Iterator<Item = u64>, limit: u64) -> usize {
+    let mut sum = 0;
+    let mut count = 0;
+    for size in sizes {
+        sum += size;
+        if sum > limit && count > 0 {
+            break;
+        }
+        count += 1;
+    }
+    count
+}
+
+/// Adds the type to the `bytes` of a key, if the key is huge.
+pub(crate) async fn classify_key(
+    server: &mut Connection,
+    name: &[u8],
+    bytes: u64,
+    importing: &SlotSet,
+) -> Result<KeySize> {
+    if bytes < HUGE_BYTES {
+        return Ok(KeySize::InMemory(bytes));
+    }
+
+    match call_for_keys(server, &[&["TYPE", KEY]], &[name], importing).await {
+        Ok(replies) if replies.iter().all(|reply| reply.text() == Some("string")) => {
+            Ok(KeySize::String(bytes))
+        }
+        Err(error) if !error.is_unavailable() => Err(error),
+        _ => Ok(KeySize::InMemory(bytes)),
+    }
+}
+
+async fn read_usage(
+    server: &mut Connection,
+    names: &[&[u8]],
+    importing: &SlotSet,
+    samples: &str,
+) -> Result<Vec<u64>> {
+    let replies =
+        call_for_keys(server, &[&["MEMORY", "USAGE", KEY, "SAMPLES", samples]], names, importing).await?;
+    Ok(replies.iter().map(|size| size.unsigned().unwrap_or(0)).collect())
+}

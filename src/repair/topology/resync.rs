@@ -1,0 +1,127 @@
+//! The operation `resync`.
+
+use std::time::Instant;
+
+use tokio::time::sleep;
+
+use super::plans::{agree, send, send_to_each};
+use super::servers::read_server;
+use crate::connection::LONG_REPLY_TIMEOUT;
+use crate::error::{RepairError, Result};
+use crate::session::{PAUSE, Session};
+use rce_cluster::model::address::Target;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_diagnosis::operations::arguments::{Forget, Meet, Operation, Resync, Wait};
+use rce_diagnosis::operations::nodes::find_target;
+use rce_diagnosis::operations::server_state::Reliance;
+use rce_diagnosis::operations::topology::plan::NodeCommand;
+use rce_diagnosis::operations::topology::resync::{self, RESET, write_epoch_bumps, write_forgets};
+
+pub(crate) async fn run(session: &mut Session, arguments: &Resync) -> Result<()> {
+    let old_id = session.wait_for_node(&arguments.node).await?;
+    let target = find_target(&session.view, &old_id.to_string())?;
+
+    let decide = async |session: &Session| {
+        let mut plan = match resync::decide(&session.view, old_id) {
+            Ok(plan) => plan,
+            stop => return Ok(stop),
+        };
+        plan.commands.extend(write_attachment(session, &target, plan.terms).await?);
+        plan.commands.extend(write_forgets(&session.view, old_id));
+        Ok(Ok(plan))
+    };
+    let Some(plan) = agree(session, &decide).await? else { return Ok(()) };
+
+    let [meet, replicate] = write_attachment(session, &target, plan.terms).await?;
+    let primary = find_target(&session.view, &plan.terms.to_string())?;
+    session.watch_as_announced(&primary, Reliance::RoleAndKeys).await?;
+    session.watch_as_announced(&target, Reliance::Process).await?;
+    send(session, &write_epoch_bumps(&session.view)).await?;
+
+    // Once the node is reset, a repetition of this call would be refused, and only its address still names it.
+    let address = session.write_target(&target);
+    session.set_way_forward([
+        Operation::Meet(Meet {
+            guide: session.write_target(&primary),
+            nodes: vec![address.clone()],
+            as_replica: true,
+        }),
+        Operation::Forget(Forget { nodes: vec![old_id.to_string()], on: Vec::new() }),
+        Operation::Wait(Wait { node: address, old_process: None }),
+    ]);
+
+    let earlier = session.count_undo();
+    // A server that crashes during the handshake is alone afterwards, so it must meet its primary again. The newest command is sent first.
+    for command in [&replicate, &meet] {
+        session.add_undo(&target, &Vec::from_iter(command.words.iter().map(String::as_str)));
+    }
+    let id = reset(session, &target, &meet).await?;
+
+    let knows_primary = |view: &ClusterView| {
+        view.member(id)?.row_of(plan.terms).filter(|row| row.is_voting_primary()).map(drop)
+    };
+    session.wait_for("the handshake", session.topology_wait(), knows_primary).await;
+    send(session, &[replicate]).await?;
+    session.forget_undo_since(earlier);
+
+    forget(session, old_id).await?;
+    wait_for_sync(session, id).await
+}
+
+/// The commands that make the reset server at `target` a replica of its primary again.
+async fn write_attachment(session: &Session, target: &Target, primary: NodeId) -> Result<[NodeCommand; 2]> {
+    let server = read_server(session, &find_target(&session.view, &primary.to_string())?).await?;
+    Ok([server.write_meet(target), NodeCommand::new(target, "CLUSTER REPLICATE").with(primary)])
+}
+
+/// Resets a server, and returns its new id. `meet` is sent in the same pipeline, so that an interruption cannot leave the server outside
+/// the cluster.
+async fn reset(session: &mut Session, target: &Target, meet: &NodeCommand) -> Result<NodeId> {
+    let mut server = session.connect(target).await?;
+    // The reset deletes all keys, which can take long.
+    server.patience = LONG_REPLY_TIMEOUT;
+    session.has_changed = true;
+    server.call_all(&[&NodeCommand::new(target, RESET).words, &meet.words]).await?;
+    Ok(server.read_table().await?.myself)
+}
+
+/// Removes the old id from the tables of all nodes that reply.
+async fn forget(session: &mut Session, old_id: NodeId) -> Result<()> {
+    let end = Instant::now() + session.gossip_wait();
+    loop {
+        let commands = write_forgets(&*session.look().await, old_id);
+        if commands.is_empty() {
+            return Ok(());
+        }
+        if Instant::now() >= end {
+            return Err(RepairError::Failed("Some nodes still list the old id.".to_owned()));
+        }
+
+        // Since Redis 7.2, a node can have forgotten the id through a peer, and then replies with an error. The next poll decides.
+        match send_to_each(session, &commands).await {
+            Err(error) if error.needs_other_login() => return Err(error),
+            _ => sleep(PAUSE).await,
+        }
+    }
+}
+
+/// Waits until a replica acknowledges writes. The wait begins again while its full sync goes on.
+async fn wait_for_sync(session: &mut Session, id: NodeId) -> Result<()> {
+    let mut received = 0;
+    loop {
+        let outcome = session
+            .wait_for("the full sync", session.topology_wait(), |view| resync::find_outcome(view, id))
+            .await;
+        let read = session.view.member(id).and_then(Member::link).map_or(0, |link| link.sync_read_bytes);
+        match outcome {
+            Some(result) => return session.conclude(result.map_err(RepairError::Failed)?).await,
+            None if read > received => received = read,
+            None => {
+                return Err(RepairError::Failed(
+                    "The replica has no link yet. Its log has the reason.".to_owned(),
+                ));
+            }
+        }
+    }
+}
