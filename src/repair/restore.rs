@@ -146,9 +146,11 @@ async fn verify_and_restore(session: &mut Session, path: &Path, arguments: &Rest
     }
 
     let Selection { restored: slots, doubtful } = select_slots(session, &contents, arguments).await?;
+    let count_missing =
+        async |session: &Session, slots: &SlotSet| count_missing_in_file(session, path, slots).await;
     let mut result = None;
     if !slots.is_empty() {
-        let missing = count_missing_in_file(session, path, &slots).await;
+        let missing = count_missing(session, &slots).await;
         let scope =
             if contents.slots.is_subset(&slots) { "" } else { " Only the owners that get keys are counted." };
         session.print(format!("{}.{scope}", describe_missing(missing, contents.keys)));
@@ -162,9 +164,7 @@ async fn verify_and_restore(session: &mut Session, path: &Path, arguments: &Rest
         }
     }
 
-    let missing =
-        if doubtful.is_empty() { Some(0) } else { count_missing_in_file(session, path, &doubtful).await };
-    require_no_doubt(session, missing, result)
+    require_no_doubt(session, &doubtful, count_missing, result).await
 }
 
 fn describe_empty(name: &str) -> String {
@@ -279,8 +279,7 @@ async fn restore_stream(session: &mut Session, mut reader: KeyReader, arguments:
     }
 
     // The stream is consumed, so the keys that the cluster lacks in the doubtful slots cannot be counted.
-    let missing = if reader.contents.slots.is_disjoint(&doubtful) { Some(0) } else { None };
-    require_no_doubt(session, missing, result)
+    require_no_doubt(session, &doubtful.intersection(&reader.contents.slots), async |_, _| None, result).await
 }
 
 async fn restore_server(session: &mut Session, target: &Target, arguments: &Restore) -> Result<String> {
@@ -309,9 +308,8 @@ async fn restore_server(session: &mut Session, target: &Target, arguments: &Rest
     };
     let Selection { restored: slots, doubtful } =
         if arguments.if_lost { select_empty_owners(session, &SlotSet::all()) } else { Selection::all() };
-    let doubtful_keys = if doubtful.is_empty() { Some(0) } else { count_missing(session, &doubtful).await };
     if slots.is_empty() {
-        return require_no_doubt(session, doubtful_keys, None);
+        return require_no_doubt(session, &doubtful, count_missing, None).await;
     }
 
     let keys = count_keys(info);
@@ -330,8 +328,9 @@ async fn restore_server(session: &mut Session, target: &Target, arguments: &Rest
 
     let libraries = scanner.read_libraries(info).await?;
     let restorer = Restorer::start(session).await?;
-    let _permit = session.reserve_transfer().await;
+    let permit = session.reserve_transfer().await;
     let tally = transfer(session, restorer, libraries, Source::Server(&mut scanner), &slots).await?;
+    drop(permit);
 
     if let Some(change) =
         read_state(&mut scanner.server).await?.find_change_since(&before, Reliance::RoleAndKeys)
@@ -340,7 +339,8 @@ async fn restore_server(session: &mut Session, target: &Target, arguments: &Rest
             "{target} {change} meanwhile, so keys can be missing. So far: {tally}"
         )));
     }
-    require_no_doubt(session, doubtful_keys, Some(format!("{tally}{}", tally.describe_rest(keys))))
+    let result = format!("{tally}{}", tally.describe_rest(keys));
+    require_no_doubt(session, &doubtful, count_missing, Some(result)).await
 }
 
 /// Connects to the temporary server that has the keys. It often lacks the TLS of the cluster, so a plain connection without a login is

@@ -82,13 +82,15 @@ pub(super) fn select_empty_owners(session: &Session, slots: &SlotSet) -> Selecti
     Selection { doubtful: slots.difference(&restored), restored }
 }
 
-/// Fails unless the cluster has all keys of the doubtful slots. `missing` is the number of those that it lacks, if that is known.
+/// Fails unless the cluster has all keys of the `doubtful` slots. `count_missing` counts those that it lacks, if the source allows that.
 /// `result` describes what was restored to the other slots, and is `None` if no loss was proven.
-pub(super) fn require_no_doubt(
+pub(super) async fn require_no_doubt(
     session: &mut Session,
-    missing: Option<u64>,
+    doubtful: &SlotSet,
+    count_missing: impl AsyncFn(&Session, &SlotSet) -> Option<u64>,
     result: Option<String>,
 ) -> Result<String> {
+    let missing = if doubtful.is_empty() { Some(0) } else { count_missing(session, doubtful).await };
     let lack = match missing {
         Some(0) => return Ok(result.unwrap_or_else(|| NO_PROOF.to_owned())),
         Some(keys) => format!("The cluster still lacks {} of the source.", format_keys(keys)),
