@@ -1,6 +1,7 @@
 //! Versions of servers, and the few features that only the version shows.
 
 use std::fmt;
+use std::ops::Range;
 use std::str::FromStr;
 
 use super::info::Info;
@@ -42,11 +43,17 @@ pub enum Feature {
     SlotMigrationLog,
     /// `CLIENT NO-TOUCH`.
     NoTouch,
+    /// A client with `CLIENT NO-TOUCH` can read a key of an open slot. Redis 8.0.6 and Valkey 8.1.1 crash at such a read, so this leaves
+    /// out all release lines that can have their fault.
+    SafeNoTouch,
     /// The lag of a consumer group leaves out the entries that were removed unread.
     LagWithoutRemovedEntries,
     /// When a consumer group reads on after removed entries, the server counts these as read.
     SkippedEntriesCountAsRead,
 }
+
+/// The versions of Redis that have lost [`Feature::SafeNoTouch`].
+const FAULTY_NO_TOUCH: Range<ServerVersion> = ServerVersion([7, 5, 0])..ServerVersion([8, 4, 0]);
 
 impl Feature {
     /// Whether the server of this reply has the feature; `None` if it reports no version.
@@ -60,6 +67,7 @@ impl Feature {
             Self::ShardIds | Self::PortForEachProtocol | Self::ReplicatedSlotLoss | Self::NoTouch => {
                 (Some((7, 2)), Some((7, 2)))
             }
+            Self::SafeNoTouch => (Some((7, 2)), Some((9, 0))),
             Self::LagWithoutRemovedEntries => (Some((7, 2)), None),
             Self::SkippedEntriesCountAsRead => (Some((7, 4)), Some((8, 1))),
             Self::LightPublishMessages | Self::ReplicatedSlotMarks => (None, Some((8, 0))),
@@ -73,7 +81,8 @@ impl Feature {
             None => (info.text("redis_version")?, since_redis),
         };
         let version: ServerVersion = version.parse().ok()?;
-        Some(since.is_some_and(|(major, minor)| version >= ServerVersion([major, minor, 0])))
+        let is_in_gap = matches!(self, Self::SafeNoTouch) && FAULTY_NO_TOUCH.contains(&version);
+        Some(!is_in_gap && since.is_some_and(|(major, minor)| version >= ServerVersion([major, minor, 0])))
     }
 }
 
@@ -104,6 +113,22 @@ impl fmt::Display for ServerVersion {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn no_touch_is_not_safe_on_the_servers_that_crash_with_it() {
+        let is_safe = |line: &str| Feature::SafeNoTouch.is_in(&Info::parse(line)).unwrap();
+
+        for line in
+            ["redis_version:7.2.11", "redis_version:7.4.7", "redis_version:8.6.3", "valkey_version:9.1.2"]
+        {
+            assert!(is_safe(line), "{line}");
+        }
+        for line in
+            ["redis_version:7.0.15", "redis_version:8.0.6", "redis_version:8.2.1", "valkey_version:8.1.1"]
+        {
+            assert!(!is_safe(line), "{line}");
+        }
+    }
 
     #[test]
     fn compares_numbers_and_not_digits() {

@@ -20,6 +20,10 @@ const QUORUM_FIRST: &str = "Follow [quorum_lost](quorum_lost.md) before the next
 const SLOTS_FIRST: &str =
     "Follow [slots_uncovered](slots_uncovered.md) for the unassigned slots before the next step.";
 
+/// The same warning after a step that brings a node back. The slots get their steps only when a poll shows that node.
+const SLOTS_AFTER_RETURN: &str = "Read the alerts again when the nodes are back, and follow [slots_uncovered](slots_uncovered.md) for the \
+                                  unassigned slots before the next step.";
+
 /// The warnings that a list of steps may still need. A list has each warning at most once.
 pub(super) struct Warnings {
     /// Whether the split brain warning is still needed: there is a losing primary that this list does not save.
@@ -60,7 +64,11 @@ impl Warnings {
         if self.for_slots
             && let Some(reason) = self.find_reason_to_assign_slots(step, roles, view)
         {
-            texts.push(format!("{SLOTS_FIRST} {reason}"));
+            let has_no_steps_yet = step.saves_replica && !progress.returned.is_empty();
+            texts.push(format!(
+                "{} {reason}",
+                if has_no_steps_yet { SLOTS_AFTER_RETURN } else { SLOTS_FIRST }
+            ));
             self.for_slots = false;
         }
 
@@ -91,10 +99,7 @@ impl Warnings {
         }
 
         if step.saves_replica {
-            return Some(
-                "A replica gives out no keys in slots without an owner. That finding has its steps as soon as a poll \
-                 shows that the replica is back.",
-            );
+            return Some("A replica gives out no keys in slots without an owner.");
         }
         if step.sends == Some("RESTORE") {
             return Some("A restore fails for keys whose slot has no owner.");

@@ -48,7 +48,7 @@ pub(crate) struct KeyScanner {
 impl KeyScanner {
     pub(crate) async fn open(session: &Session, mut server: Connection, info: &Info) -> Result<Self> {
         // Without this, DUMP counts as a use of each key, and a cache can no longer tell cold keys from warm ones.
-        if Feature::NoTouch.is_in(info) == Some(true)
+        if Feature::SafeNoTouch.is_in(info) == Some(true)
             && let Err(error) = server.call(&["CLIENT", "NO-TOUCH", "ON"]).await
             && !error.is_unavailable()
         {

@@ -158,7 +158,7 @@ impl ReadPlan {
         let stage = self.keys[*queue.first()?].due?.stage;
         let permissions = self.permissions.entry(node.id).or_default();
         let mut request =
-            KeyRequest::new(stage, node.has_feature(Feature::NoTouch) == Some(true), permissions);
+            KeyRequest::new(stage, node.has_feature(Feature::SafeNoTouch) == Some(true), permissions);
 
         let mut waiting = std::mem::take(queue).into_iter();
         for index in waiting.by_ref() {

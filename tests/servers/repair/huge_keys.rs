@@ -3,12 +3,12 @@
 use super::harness::{Client, Operator, boot, count_keys, list_way_forward, setting};
 use crate::common::real_servers::{Cluster, Standalone, cli};
 
-/// Writes the small key `{b}small`, and the hash `{b}large` with 20 MB in its `DUMP` and 80 MB of memory.
+/// Writes the small key `{b}small`, and the hash `{b}large` with about 30 MB in its `DUMP` and 80 MB of memory.
 fn write_huge_key(node: &str) {
     assert_eq!(cli(node, None, &["CONFIG", "SET", "rdbcompression", "no"]), "OK");
-    let script = "for n = 1, 250000 do redis.call('HSET', KEYS[1], ARGV[1] .. ':' .. n, n) end return 'OK'";
-    for part in ["first", "second", "third", "fourth", "fifth"] {
-        assert_eq!(cli(node, None, &["EVAL", script, "1", "{b}large", part]), "OK");
+    let script = "for n = 1, 100000 do redis.call('HSET', KEYS[1], ARGV[1] .. ':' .. n, n) end return 'OK'";
+    for part in 0..16 {
+        assert_eq!(cli(node, None, &["EVAL", script, "1", "{b}large", &format!("part{part}")]), "OK");
     }
     Client::new(node).send("SET {b}small value");
 }

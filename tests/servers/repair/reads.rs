@@ -15,11 +15,15 @@ use super::orphans::write_orphans;
 use crate::common::real_servers::{Cluster, await_that, field, id, set};
 
 /// The reads that meet every hard node in CI. NODE is the hard node, REPLICA its replica, and PEER another primary.
-const SAVES: [&str; 3] =
-    ["repair save NODE keys --dry-run", "repair save NODE keys --yes", "repair save REPLICA - --yes"];
+const READS_OF_KEYS: [&str; 4] = [
+    "repair save NODE keys --dry-run",
+    "repair save NODE keys --yes",
+    "repair save REPLICA - --yes",
+    "serve --config.file config.yaml --web.listen-address 127.0.0.1:0",
+];
 
 /// In CI, each of these reads meets one hard node.
-const OTHER_READS: [&str; 24] = [
+const OTHER_READS: [&str; 23] = [
     "repair saved",
     "repair wait NODE",
     "repair save NODE --dry-run",
@@ -43,7 +47,6 @@ const OTHER_READS: [&str; 24] = [
     "plan rebalance NODE",
     "plan drain NODE PEER",
     "ok-to-stop NODE",
-    "serve --web.listen-address 127.0.0.1:0 --poll.interval 1s --poll.timeout 900ms NODE",
 ];
 
 /// The exit code for arguments that the program does not understand.
@@ -139,7 +142,7 @@ fn run_read(cluster: &Cluster, operator: &Operator, hardship: Hardship, read: &s
         .replace("PEER", cluster.primary(1));
     let mut command = Command::new(env!("CARGO_BIN_EXE_redis-cluster-exporter"));
     command.args(line.split(' ')).current_dir(operator.path("")).env_clear().stdin(Stdio::null());
-    if hardship == Hardship::NarrowAcl {
+    if hardship == Hardship::NarrowAcl && !read.starts_with("serve") {
         command.arg("--cluster.username=operator").arg("--cluster.password-file=password");
     }
 
@@ -170,13 +173,19 @@ fn assert_that_reads_change_nothing(hardship: Hardship) {
     }
     write_keys(&cluster, cluster.primary(0), "b", "", 10_000);
     std::fs::write(operator.path("password"), "test-only").unwrap();
+    let config = format!(
+        "{{poll: {{interval: 1s, timeout: 900ms}}, clusters: [{{name: hard, seeds: ['{}'], watched_keys: ['{{b}}1', '{{c}}queue']}}]}}",
+        cluster.primary(0)
+    );
+    std::fs::write(operator.path("config.yaml"), config).unwrap();
+    Client::new(cluster.primary(1)).send("RPUSH {c}queue job");
     operator.run(&format!("save {} earlier --yes", cluster.primary(0))).expect(0, "Saved");
     hardship.apply(&cluster);
     await_replica(&cluster);
 
     let describe = || Vec::from_iter(cluster.nodes().iter().flat_map(|node| describe_node(&cluster, node)));
     await_that("all nodes have the same owners", || {
-        let strip_marks = |row: &String| row.split(" [").next().map(str::to_owned);
+        let strip_marks = |row: &String| row.split(" [").next().map(|start| start.trim_end().to_owned());
         cluster
             .nodes()
             .iter()
@@ -186,7 +195,7 @@ fn assert_that_reads_change_nothing(hardship: Hardship) {
     let before = describe();
 
     let (first, step) = if is_long_run() { (0, 1) } else { (hardship as usize, HARDSHIPS) };
-    for read in SAVES.iter().chain(OTHER_READS.iter().skip(first).step_by(step)) {
+    for read in READS_OF_KEYS.iter().chain(OTHER_READS.iter().skip(first).step_by(step)) {
         let printed = run_read(&cluster, &operator, hardship, read);
 
         let after = describe();

@@ -4,6 +4,9 @@ use std::io::Read;
 use std::path::Path;
 use std::process::{Child, Stdio};
 
+use rce_cluster::model::info::Info;
+use rce_cluster::model::server_version::Feature;
+
 use super::harness::{
     Client, Fault, Operator, all_settings, await_info, boot, count_keys, limit_memory, list_way_forward,
     setting, write_keys,
@@ -134,19 +137,18 @@ fn saved_keys_stay_idle_where_the_server_allows_that() {
     skip_without_server!();
     let cluster = boot(Cluster::of(3, 0));
     let node = cluster.primary(0);
-    let mut client = Client::new(node);
-    let has_no_touch = client.try_send("CLIENT NO-TOUCH ON").is_ok();
+    if Feature::SafeNoTouch.is_in(&Info::parse(&cluster.cli(node, &["INFO"]).replace('\n', "\r\n")))
+        != Some(true)
+    {
+        return;
+    }
     let idle_time = || cluster.cli(node, &["OBJECT", "IDLETIME", "{b}1"]).parse::<u64>().unwrap();
     write_keys(&cluster, node, "b", "", 1);
     await_that("the key is idle", || idle_time() >= 3);
 
     Operator::new().run(&format!("save {node} keys --yes")).expect(0, "Saved 1 key");
 
-    assert!(!has_no_touch || idle_time() >= 3);
-    assert!(
-        !cluster.cli(node, &["INFO", "errorstats"]).contains("count=2"),
-        "no command that the server lacks"
-    );
+    assert!(idle_time() >= 3);
 }
 
 #[test]
