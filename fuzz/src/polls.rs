@@ -113,6 +113,7 @@ pub fn node<'a>(address: &str, replies: impl Iterator<Item = (&'a str, &'a Reply
         response_time: Some(TOOK),
         duration: TOOK,
         error: failure,
+        error_cause: None,
         command_replies: answers.collect(),
         slot_key_counts: counts(list(key::KEY_COUNTS)),
         full_key_count: key_count(list(key::ALL_KEYS)).ok_or(CommandError::NotQueried),

@@ -139,27 +139,18 @@ impl PollResult {
 /// Parses the replies of all nodes. The commands of [`CommandId::KEPT_PARSED`] are not sent in every poll. If a node was not sent them,
 /// their results are taken from the `previous` view.
 pub fn parse_all_nodes(
-    replies: &[Replies],
-    cache: &mut ParseCache,
-    previous: Option<&ClusterView>,
-) -> Vec<Arc<NodeSnapshot>> {
-    parse_all_nodes_with_causes(replies.iter().map(|replies| (replies, None)), cache, previous)
-}
-
-/// Like [`parse_all_nodes`], with the cause of each error.
-pub fn parse_all_nodes_with_causes<'a>(
-    nodes: impl ExactSizeIterator<Item = (&'a Replies, Option<ErrorCause>)>,
+    nodes: &[Replies],
     cache: &mut ParseCache,
     previous: Option<&ClusterView>,
 ) -> Vec<Arc<NodeSnapshot>> {
     let previous = LazyCell::new(|| previous.map(ClusterView::snapshots_by_target).unwrap_or_default());
     let mut snapshots = Vec::with_capacity(nodes.len());
 
-    for (replies, error_cause) in nodes {
+    for replies in nodes {
         let is_complete = replies.error.is_some()
             || CommandId::KEPT_PARSED.iter().all(|command| replies.reply_to(*command).is_some());
         let previous = if is_complete { None } else { previous.get(&replies.target).copied() };
-        snapshots.push(Arc::new(parse::parse_replies_with_cause(replies, error_cause, cache, previous)));
+        snapshots.push(Arc::new(parse::parse_replies_with_previous(replies, cache, previous)));
     }
     snapshots
 }

@@ -12,7 +12,7 @@ mod reply_format;
 pub use command_id::CommandId;
 use queried_settings::CONFIG_GET;
 pub use queried_settings::QUERIED_SETTINGS;
-pub use replies::{ClassifiedReplies, CommandReply, Replies};
+pub use replies::{CommandReply, Replies};
 pub use reply_format::ReplyFormat;
 
 /// The warning that the permission for CONFIG GET also allows reading passwords. No ACL rule limits that command to some settings.

@@ -36,7 +36,7 @@ use std::sync::Arc;
 use crate::commands::{CommandId, CommandReply, Need, Replies};
 use crate::model::cluster_nodes::{ClusterNodes, DoubtfulLink};
 use crate::model::errors::{
-    ClassifiedError, CommandError, CommandResult, ErrorCause, ParseError, QueryError, released_texts,
+    ClassifiedError, CommandError, CommandResult, ParseError, QueryError, released_texts,
 };
 use crate::model::info::Info;
 use crate::model::migration::MigrationLogEntry;
@@ -57,16 +57,6 @@ pub fn parse_replies(replies: &Replies, cache: &mut ParseCache) -> NodeSnapshot 
 /// are taken from it if these commands were not sent this time.
 pub fn parse_replies_with_previous(
     replies: &Replies,
-    cache: &mut ParseCache,
-    previous: Option<&NodeSnapshot>,
-) -> NodeSnapshot {
-    parse_replies_with_cause(replies, None, cache, previous)
-}
-
-/// Like [`parse_replies_with_previous`], with the cause of the error in `replies`.
-pub fn parse_replies_with_cause(
-    replies: &Replies,
-    error_cause: Option<ErrorCause>,
     cache: &mut ParseCache,
     previous: Option<&NodeSnapshot>,
 ) -> NodeSnapshot {
@@ -146,9 +136,7 @@ pub fn parse_replies_with_cause(
     if let Some(previous) = previous {
         add_previous_results(&mut snapshot, previous);
     }
-    if let Some(ClassifiedError { error, cause }) =
-        find_query_error(replies, error_cause, &snapshot, previous)
-    {
+    if let Some(ClassifiedError { error, cause }) = find_query_error(replies, &snapshot, previous) {
         snapshot.query_result = Err(error);
         snapshot.error_cause = Some(cause);
     }
@@ -157,12 +145,7 @@ pub fn parse_replies_with_cause(
 
 /// Completes the snapshot `first` with the replies to [`CommandId::GROWING_REPLIES`]. In a large cluster, these commands are sent
 /// separately, later in the same poll.
-pub fn add_growing_replies(
-    first: &NodeSnapshot,
-    replies: &Replies,
-    error_cause: Option<ErrorCause>,
-    cache: &mut ParseCache,
-) -> NodeSnapshot {
+pub fn add_growing_replies(first: &NodeSnapshot, replies: &Replies, cache: &mut ParseCache) -> NodeSnapshot {
     let mut parser = Parser { replies, malformed: Vec::new() };
     let table = parse_node_table(&mut parser, cache, &first.replication, first.queried_at);
     let mut snapshot = NodeSnapshot {
@@ -185,7 +168,7 @@ pub fn add_growing_replies(
         snapshot.denied_commands.extend(denied.iter().filter(|it| it.command == name).cloned());
     }
 
-    let error = find_query_error(replies, error_cause, &snapshot, Some(first));
+    let error = find_query_error(replies, &snapshot, Some(first));
     snapshot.error_cause = error.as_ref().map(|it| it.cause);
     snapshot.query_result = error.map_or(Ok(()), |it| Err(it.error));
     snapshot
@@ -365,12 +348,11 @@ fn parse_migration_log(parser: &mut Parser<'_>) -> CommandResult<Vec<MigrationLo
 /// Why the query failed; `None` if every required command succeeded.
 fn find_query_error(
     replies: &Replies,
-    error_cause: Option<ErrorCause>,
     snapshot: &NodeSnapshot,
     previous: Option<&NodeSnapshot>,
 ) -> Option<ClassifiedError> {
     if let Some(error) = &replies.error {
-        return Some(error.clone().with_cause(released_texts::find_cause(error, error_cause)));
+        return Some(error.clone().with_cause(released_texts::find_cause(error, replies.error_cause)));
     }
 
     let required = [

@@ -19,9 +19,8 @@ use crate::bounded_read::{self, MIB};
 pub use anonymise::Anonymiser;
 use meta::{ClientError, CommandTimes, Meta, time_from_millis};
 use rce_cluster::commands::{
-    ClassifiedReplies, CommandId, CommandReply, Frequency, Need, QUERIED_SETTINGS, Replies, ReplyFormat,
+    CommandId, CommandReply, Frequency, Need, QUERIED_SETTINGS, Replies, ReplyFormat,
 };
-use rce_cluster::model::errors::ErrorCause;
 use rce_cluster::model::reply::Reply;
 use rce_cluster::model::slots::SLOT_COUNT;
 use rce_cluster::model::text_encoding::convert_to_utf8;
@@ -69,11 +68,6 @@ impl CaptureError {
 
 /// Reads a capture. Returns the folder name and the replies of each node, in order of the names.
 pub fn read(dir: &Path) -> Result<Vec<(String, Replies)>, CaptureError> {
-    Ok(read_with_causes(dir)?.into_iter().map(|(name, node)| (name, node.replies)).collect())
-}
-
-/// Like [`read`], with the recorded cause of each error.
-pub fn read_with_causes(dir: &Path) -> Result<Vec<(String, ClassifiedReplies)>, CaptureError> {
     let mut nodes = Vec::new();
     for path in list_directory(dir)? {
         if path.join("_meta.json").is_file() {
@@ -96,7 +90,7 @@ fn is_file_of_node(path: &Path) -> bool {
     ["_meta.json", "cluster_nodes.resp", "cluster_nodes.txt"].contains(&&*file_name(path).to_lowercase())
 }
 
-fn read_node(dir: &Path) -> Result<ClassifiedReplies, CaptureError> {
+fn read_node(dir: &Path) -> Result<Replies, CaptureError> {
     let path = dir.join("_meta.json");
     let meta: Meta = serde_json::from_slice(&read_file(&path)?.unwrap_or_default()).map_err(|error| {
         CaptureError::incomplete(&path, &format!("not the JSON that was recorded: {error}"))
@@ -116,11 +110,11 @@ fn read_node(dir: &Path) -> Result<ClassifiedReplies, CaptureError> {
     let ping = replies.reply_to(CommandId::Ping).map(|reply| reply.duration);
     replies.response_time = meta.response_us.map(Duration::from_micros).or(ping);
     replies.duration = find_duration(&meta, replies.queried_at);
-    let error_cause = meta.client_error.as_ref().and_then(ClientError::cause);
+    replies.error_cause = meta.client_error.as_ref().and_then(ClientError::cause);
     replies.error = meta.client_error.map(|error| error.to_query_error(replies.duration));
     replies.slot_key_counts = read_slot_key_counts(dir)?;
     replies.full_key_count = key_count::read(dir)?;
-    Ok(ClassifiedReplies { replies, error_cause })
+    Ok(replies)
 }
 
 fn find_query_time(meta: &Meta) -> MonotonicTime {
@@ -225,34 +219,17 @@ fn parse_text_file(bytes: Vec<u8>, shape: ReplyFormat) -> Option<Reply> {
 ///
 /// # Errors
 /// A folder already exists, or something cannot be written.
-pub fn write(dir: &Path, replies: &[Replies]) -> Result<usize, CaptureError> {
-    write_with_causes(dir, replies.iter().map(|replies| (replies, None)))
-}
-
-/// Like [`write()`], and records the cause of each error.
-pub fn write_with_causes<'a>(
-    dir: &Path,
-    nodes: impl ExactSizeIterator<Item = (&'a Replies, Option<ErrorCause>)>,
-) -> Result<usize, CaptureError> {
+pub fn write(dir: &Path, nodes: &[Replies]) -> Result<usize, CaptureError> {
     fs::create_dir_all(dir).map_err(io_error(dir))?;
-    let count = nodes.len();
-    for (replies, error_cause) in nodes {
+    for replies in nodes {
         let name = replies.target.to_string().replace(['/', ':', '[', ']'], "_");
-        write_node_with_cause(&dir.join(name), replies, error_cause)?;
+        write_node(&dir.join(name), replies)?;
     }
-    Ok(count)
+    Ok(nodes.len())
 }
 
 /// Writes the replies of a node into `dir`, a new folder.
-pub fn write_node(dir: &Path, replies: &Replies) -> Result<(), CaptureError> {
-    write_node_with_cause(dir, replies, None)
-}
-
-fn write_node_with_cause(
-    dir: &Path,
-    replies: &Replies,
-    cause: Option<ErrorCause>,
-) -> Result<(), CaptureError> {
+fn write_node(dir: &Path, replies: &Replies) -> Result<(), CaptureError> {
     fs::create_dir(dir).map_err(io_error(dir))?;
 
     let mut meta = Meta {
@@ -260,7 +237,10 @@ fn write_node_with_cause(
         asked_at_ms: Some(replies.queried_at.0 as f64 / 1000.0),
         took_us: Some(replies.duration.as_micros() as u64),
         response_us: replies.response_time.map(|response| response.as_micros() as u64),
-        client_error: replies.error.as_ref().map(|error| ClientError::from_query_error(error, cause)),
+        client_error: replies
+            .error
+            .as_ref()
+            .map(|error| ClientError::from_query_error(error, replies.error_cause)),
         ..Meta::default()
     };
 

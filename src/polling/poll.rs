@@ -54,7 +54,7 @@ use endpoint_names::EndpointNames;
 use host_names::HostNameReader;
 use key_counts::KeyCounter;
 use new_addresses::NewAddresses;
-use nodes::{Kept, Nodes};
+use nodes::Nodes;
 use other_clusters::LastCompleteList;
 pub use other_clusters::OtherClusters;
 use own_pauses::record_own_pauses;
@@ -62,7 +62,7 @@ use pings::Pinger;
 use problem_log::ProblemLog;
 use rce_analysis::history::History;
 use rce_analysis::poll_result::{self, AnalysisSettings, PollResult, Snapshots};
-use rce_cluster::commands::{ClassifiedReplies, CommandId, Replies};
+use rce_cluster::commands::{CommandId, Replies};
 use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::cluster_view::tls_options::TlsOptions;
@@ -182,13 +182,7 @@ impl Poller {
     /// because those of a thousand nodes need more memory than everything else that is kept.
     #[must_use]
     pub fn with_replies(mut self) -> Self {
-        self.nodes.kept = Kept::Replies;
-        self
-    }
-
-    /// Saves memory by leaving out of the snapshots the values that only users of the library read.
-    pub fn with_small_snapshots(mut self) -> Self {
-        self.nodes.kept = Kept::UsedValues;
+        self.nodes.keeps_replies = true;
         self
     }
 
@@ -400,18 +394,18 @@ impl Poller {
         &mut self,
         targets: &BTreeSet<Target>,
         members: usize,
-        unresolved: Vec<ClassifiedReplies>,
+        unresolved: Vec<Replies>,
         poll: &mut Snapshots,
     ) -> Vec<Replies> {
         let previous = self.history.last_view.as_deref().map(ClusterView::snapshots_by_target);
         self.schedule.start_round(targets, members, &previous.unwrap_or_default());
 
-        let complete = |node: &mut ClassifiedReplies| {
+        let complete = |node: &mut Replies| {
             if let Some(reason) = node.error_cause.and_then(find_hidden_lack_of_files) {
-                node.replies.error = Some(reason.error);
+                node.error = Some(reason.error);
                 node.error_cause = Some(reason.cause);
             }
-            self.key_counter.add_to_replies(&mut node.replies);
+            self.key_counter.add_to_replies(node);
         };
         let queries = self.nodes.query(targets, unresolved, &self.schedule, &mut self.history, complete);
         let arrived = record_own_pauses(queries, &mut poll.own_pauses).await;
@@ -421,7 +415,7 @@ impl Poller {
         self.prober.add_to_snapshots(&mut polled);
         self.nodes.add_pings(&mut polled).await;
         poll.nodes.extend(polled.snapshots);
-        polled.replies.into_iter().map(|node| node.replies).collect()
+        polled.replies
     }
 
     /// Builds a view of the cluster from the snapshots that `poll` has so far.

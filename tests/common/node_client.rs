@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use rce_cluster::commands::{ClassifiedReplies, Replies};
+use rce_cluster::commands::Replies;
 use rce_cluster::model::address::Target;
 use rce_cluster::model::check_limits::{Expect, Limits};
 use rce_cluster::model::service::ServiceSettings;
@@ -81,11 +81,6 @@ impl TestClient {
     pub async fn query_with(&mut self, slow: bool, count_slots: &[u16]) -> Replies {
         let options = self.options(slow, count_slots);
         self.node.query(options).await
-    }
-
-    pub async fn query_with_cause(&mut self) -> ClassifiedReplies {
-        let options = self.options(false, &[]);
-        self.node.query_with_cause(options).await
     }
 
     fn options<'a>(&self, slow: bool, count_slots: &'a [u16]) -> QueryOptions<'a> {

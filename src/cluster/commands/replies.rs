@@ -36,6 +36,8 @@ pub struct Replies {
     pub duration: Duration,
     /// Why the query failed; `None` if it succeeded.
     pub error: Option<QueryError>,
+    /// The cause of `error`. It is `None` in a capture that has only the text of the error.
+    pub error_cause: Option<ErrorCause>,
     /// Replies in the order of the command table. Commands that are not sent in every poll are here with their last
     /// reply.
     pub command_replies: Vec<CommandReply>,
@@ -64,6 +66,7 @@ impl Replies {
             response_time: None,
             duration: Duration::ZERO,
             error: None,
+            error_cause: None,
             command_replies: Vec::new(),
             slot_key_counts: Vec::new(),
             full_key_count: Err(CommandError::NotQueried),
@@ -73,8 +76,8 @@ impl Replies {
     }
 
     /// Marks the query as failed.
-    pub fn with_error(self, ClassifiedError { error, cause }: ClassifiedError) -> ClassifiedReplies {
-        ClassifiedReplies { replies: Self { error: Some(error), ..self }, error_cause: Some(cause) }
+    pub fn with_error(self, ClassifiedError { error, cause }: ClassifiedError) -> Self {
+        Self { error: Some(error), error_cause: Some(cause), ..self }
     }
 
     /// Whether the ACL user may not run a required command.
@@ -88,21 +91,5 @@ impl Replies {
     /// The reply to a command.
     pub fn reply_to(&self, command: CommandId) -> Option<&CommandReply> {
         self.command_replies.iter().find(|reply| reply.command == command)
-    }
-}
-
-/// The replies of a node, together with the cause of a failed query. The cause is not a field of [`Replies`], because users of the
-/// library build that struct with a literal, which a new field would break.
-#[derive(Clone, Debug)]
-pub struct ClassifiedReplies {
-    pub replies: Replies,
-    /// Why the query failed; `None` if it succeeded, or if an old capture has only the text of the error.
-    pub error_cause: Option<ErrorCause>,
-}
-
-impl ClassifiedReplies {
-    /// Borrows the replies, for functions that also take bare [`Replies`] without a cause.
-    pub fn as_pair(&self) -> (&Replies, Option<ErrorCause>) {
-        (&self.replies, self.error_cause)
     }
 }

@@ -14,14 +14,13 @@ use rce_polling::config::Config;
 pub async fn capture(config: &Config, out: &Path, anonymise: bool) -> Result<usize, CaptureError> {
     let mut written = 0;
     for (cluster, poller) in config.clusters.iter().zip(create_pollers(config)) {
-        let (mut replies, snapshots) = poller.with_replies().query_cluster().await;
+        let (mut replies, _) = poller.with_replies().query_cluster().await;
         if anonymise {
             Anonymiser::from_replies(&replies).anonymise(&mut replies);
         }
         let has_several = config.clusters.len() > 1;
         let dir = if has_several { out.join(&*cluster.name) } else { out.to_owned() };
-        let causes = snapshots.nodes.iter().map(|node| node.error_cause);
-        written += capture::write_with_causes(&dir, replies.iter().zip(causes))?;
+        written += capture::write(&dir, &replies)?;
     }
     Ok(written)
 }

@@ -15,7 +15,7 @@ use crate::run::output::print_error;
 use crate::storage::StateFile;
 use rce_analysis::history::History;
 use rce_analysis::poll_result::{
-    AnalysisSettings, PollResult, Snapshots, analyze_snapshots, parse_all_nodes_with_causes,
+    AnalysisSettings, PollResult, Snapshots, analyze_snapshots, parse_all_nodes,
 };
 use rce_cluster::model::finding::CheckState;
 use rce_cluster::model::migration::{MigrationMechanism, OpenMigration};
@@ -219,11 +219,9 @@ pub fn check_captures(
     let mut history = History::for_captures();
     let mut last = None;
     for directory in directories {
-        let recorded = capture::read_with_causes(directory)?;
-        let polled_at = recorded.iter().map(|(_, node)| node.replies.queried_at).max().unwrap_or_default();
-        let replies = recorded.iter().map(|(_, node)| node.as_pair());
-        let nodes =
-            parse_all_nodes_with_causes(replies, &mut history.parse_cache, history.last_view.as_deref());
+        let recorded = Vec::from_iter(capture::read(directory)?.into_iter().map(|(_, replies)| replies));
+        let polled_at = recorded.iter().map(|replies| replies.queried_at).max().unwrap_or_default();
+        let nodes = parse_all_nodes(&recorded, &mut history.parse_cache, history.last_view.as_deref());
         let snapshots = Snapshots { nodes, polled_at, ..Snapshots::default() };
         last = Some(analyze_snapshots(settings, snapshots, &mut history));
     }

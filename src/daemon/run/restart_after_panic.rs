@@ -62,8 +62,7 @@ impl Supervisor {
         let mut all_panics = 0;
 
         loop {
-            let mut poller =
-                Poller::new(&self.cluster, self.poll, history, self.context.clone()).with_small_snapshots();
+            let mut poller = Poller::new(&self.cluster, self.poll, history, self.context.clone());
             let results = self.publisher.subscribe();
             let publish = |result, history: &History| {
                 self.publish(result, history, &mut saver);

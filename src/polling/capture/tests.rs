@@ -5,7 +5,7 @@ use rce_cluster::model::address::{Address, Target};
 use rce_cluster::model::errors::QueryError;
 use rce_cluster::model::node_snapshot::{CertificateExpiry, KeyCount};
 use rce_cluster::model::slots::SlotSet;
-use rce_cluster::parse::{ParseCache, parse_replies_with_cause};
+use rce_cluster::parse::{ParseCache, parse_replies};
 
 fn node(dir: &Path, meta: &str, files: &[(&str, &str)]) -> Replies {
     fs::create_dir(dir.join("m1")).unwrap();
@@ -126,8 +126,8 @@ fn read_cause(client_error: &serde_json::Value) -> serde_json::Value {
     let dir = tempfile::tempdir().unwrap();
     fs::write(dir.path().join("_meta.json"), json!({ "client_error": client_error }).to_string()).unwrap();
 
-    let ClassifiedReplies { replies, error_cause } = read_node(dir.path()).unwrap();
-    json!(parse_replies_with_cause(&replies, error_cause, &mut ParseCache::default(), None).error_cause)
+    let replies = read_node(dir.path()).unwrap();
+    json!(parse_replies(&replies, &mut ParseCache::default()).error_cause)
 }
 
 #[test]
@@ -153,6 +153,7 @@ fn reads_what_it_has_written() {
         response_time: Some(Duration::from_micros(7)),
         duration: Duration::from_micros(99),
         error: None,
+        error_cause: None,
         command_replies: CommandId::ALL
             .into_iter()
             .filter(|command| command.definition().frequency != Frequency::OnDemand)

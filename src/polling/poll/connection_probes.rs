@@ -66,7 +66,7 @@ impl Prober {
     pub(super) fn add_to_snapshots(&mut self, polled: &mut PolledNodes) {
         for (node, snapshot) in polled.replies.iter().zip(&mut polled.snapshots) {
             let snapshot = Arc::make_mut(snapshot);
-            let probe = self.collect_result(&snapshot.target, node.replies.error.is_none());
+            let probe = self.collect_result(&snapshot.target, node.error.is_none());
             // A node that refuses INFO is not probed, so the result of its last probe is outdated and is not reported.
             let is_current = snapshot.info.is_ok() || probe == ConnectionProbe::Off;
             snapshot.connection_probe = if is_current { probe } else { ConnectionProbe::NoReply };

@@ -19,7 +19,7 @@ use crate::query::{Connector, GRACE, LOOK_INTERVAL, NodeClient, OpenWait};
 use crate::schedule::{Schedule, TableChanges};
 use rce_analysis::history::History;
 use rce_analysis::poll_result::{self, PollResult};
-use rce_cluster::commands::{ClassifiedReplies, CommandId};
+use rce_cluster::commands::{CommandId, Replies};
 use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::errors::ErrorCause;
@@ -34,7 +34,7 @@ const LARGE_REPLIES_AT_ONCE: usize = 8;
 /// The replies of some nodes and the snapshots parsed from them, in the same order.
 #[derive(Default)]
 pub(super) struct PolledNodes {
-    pub(super) replies: Vec<ClassifiedReplies>,
+    pub(super) replies: Vec<Replies>,
     pub(super) snapshots: Vec<Arc<NodeSnapshot>>,
 }
 
@@ -42,41 +42,27 @@ pub(super) struct PolledNodes {
 #[derive(Default)]
 pub(super) struct Arrived {
     parsed: PolledNodes,
-    unparsed: Vec<ClassifiedReplies>,
+    unparsed: Vec<Replies>,
     /// Number of unresolved seeds. They are the last of the unparsed replies.
     unresolved: usize,
 }
 
-/// What is kept of the replies after they were parsed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Kept {
-    /// The snapshots, and the unparsed reply to each command.
-    Replies,
-    /// The snapshots.
-    Snapshots,
-    /// Only what the exporter itself reads of the snapshots. Users of the library may read more.
-    UsedValues,
-}
-
 impl PolledNodes {
     fn parse(
-        replies: Vec<ClassifiedReplies>,
+        replies: Vec<Replies>,
         cache: &mut ParseCache,
         previous: Option<&ClusterView>,
-        kept: Kept,
+        keeps_replies: bool,
     ) -> Self {
-        let nodes = replies.iter().map(ClassifiedReplies::as_pair);
-        let snapshots = poll_result::parse_all_nodes_with_causes(nodes, cache, previous);
+        let snapshots = poll_result::parse_all_nodes(&replies, cache, previous);
         let mut polled = Self { replies, snapshots };
 
-        if kept == Kept::UsedValues {
-            for snapshot in polled.snapshots.iter_mut().filter_map(Arc::get_mut) {
-                snapshot.drop_command_texts();
-            }
+        for snapshot in polled.snapshots.iter_mut().filter_map(Arc::get_mut) {
+            snapshot.drop_command_texts();
         }
-        if kept != Kept::Replies {
+        if !keeps_replies {
             for node in &mut polled.replies {
-                node.replies.command_replies = Vec::new();
+                node.command_replies = Vec::new();
             }
         }
         polled
@@ -89,7 +75,7 @@ impl PolledNodes {
 
     /// Sorts the first `count` nodes by their address. Replies and snapshots stay in the same order, because the addresses are unique.
     fn sort(&mut self, count: usize) {
-        self.replies[..count].sort_unstable_by(|a, b| a.replies.target.cmp(&b.replies.target));
+        self.replies[..count].sort_unstable_by(|a, b| a.target.cmp(&b.target));
         self.snapshots[..count].sort_unstable_by(|a, b| a.target.cmp(&b.target));
     }
 }
@@ -99,7 +85,8 @@ pub(super) struct Nodes {
     settings: Poll,
     pub(super) connector: Arc<Connector>,
     pub(super) clients: BTreeMap<Target, NodeClient>,
-    pub(super) kept: Kept,
+    /// Whether the reply to each command is kept after it was parsed.
+    pub(super) keeps_replies: bool,
     pub(super) worker: Worker,
 }
 
@@ -109,7 +96,7 @@ impl Nodes {
             settings,
             connector,
             clients: BTreeMap::new(),
-            kept: Kept::Snapshots,
+            keeps_replies: false,
             worker: Worker::default(),
         }
     }
@@ -188,10 +175,10 @@ impl Nodes {
     pub(super) async fn query(
         &mut self,
         targets: &BTreeSet<Target>,
-        mut unresolved: Vec<ClassifiedReplies>,
+        mut unresolved: Vec<Replies>,
         schedule: &Schedule,
         history: &mut History,
-        mut complete: impl FnMut(&mut ClassifiedReplies),
+        mut complete: impl FnMut(&mut Replies),
     ) -> Arrived {
         for target in targets {
             let client = self.clients.entry(target.clone());
@@ -208,7 +195,7 @@ impl Nodes {
             let options = schedule.options(target);
             // The query is boxed when it starts, so that it takes memory only while it runs. An idle socket keeps the waker of its last
             // query, and would thereby keep the memory of an unboxed future.
-            let query = async move { Box::pin(client.query_with_cause(options)).await };
+            let query = async move { Box::pin(client.query(options)).await };
             if is_limited { connected.push(query) } else { unlimited.push(query) }
         }
 
@@ -225,7 +212,7 @@ impl Nodes {
                     batch,
                     &mut history.parse_cache,
                     previous,
-                    self.kept,
+                    self.keeps_replies,
                 ));
             }
         }
@@ -257,13 +244,13 @@ impl Nodes {
         polled
     }
 
-    async fn parse_replies(&self, history: &mut History, replies: Vec<ClassifiedReplies>) -> PolledNodes {
+    async fn parse_replies(&self, history: &mut History, replies: Vec<Replies>) -> PolledNodes {
         // The cache is moved to the worker. If this future is dropped early, the cache is lost, and later replies are parsed in full.
         let mut cache = std::mem::take(&mut history.parse_cache);
         let previous = history.last_view.clone();
-        let kept = self.kept;
+        let keeps_replies = self.keeps_replies;
         let parsing = self.worker.run(replies.len(), move || {
-            (PolledNodes::parse(replies, &mut cache, previous.as_deref(), kept), cache)
+            (PolledNodes::parse(replies, &mut cache, previous.as_deref(), keeps_replies), cache)
         });
         let (polled, cache) = parsing.await;
         history.parse_cache = cache;
@@ -317,12 +304,12 @@ impl Nodes {
             {
                 let commands = schedule.large_commands(&snapshot.target);
                 let mut replies = polled.replies[index].clone();
-                replies.replies.command_replies.retain(|reply| !commands.contains(&reply.command));
+                replies.command_replies.retain(|reply| !commands.contains(&reply.command));
                 queries.push(async move {
                     if Instant::now() > latest_start {
                         return None;
                     }
-                    Some((index, client.query_more_with_cause(commands, replies).await))
+                    Some((index, client.query_more(commands, replies).await))
                 });
             }
         }
@@ -334,8 +321,7 @@ impl Nodes {
         while let Some(queried) = arrived.next().await {
             let Some((index, node)) = queried else { continue };
             let first = &polled.snapshots[index];
-            let mut snapshot =
-                add_growing_replies(first, &node.replies, node.error_cause, &mut history.parse_cache);
+            let mut snapshot = add_growing_replies(first, &node, &mut history.parse_cache);
             schedule.record_query(&snapshot);
 
             if let (Ok(then), Ok(now)) = (&first.cluster_nodes, &snapshot.cluster_nodes) {
@@ -348,11 +334,9 @@ impl Nodes {
                 }
             }
 
-            if self.kept == Kept::UsedValues {
-                snapshot.share_pongs();
-            }
+            snapshot.share_pongs();
             polled.snapshots[index] = Arc::new(snapshot);
-            if self.kept == Kept::Replies {
+            if self.keeps_replies {
                 polled.replies[index] = node;
             }
         }

@@ -16,7 +16,7 @@ use tokio::time::{Instant, timeout_at};
 use crate::config::Cluster;
 use crate::dns::Resolver;
 use crate::system_clock::now;
-use rce_cluster::commands::{ClassifiedReplies, Replies};
+use rce_cluster::commands::Replies;
 use rce_cluster::model::address::{Address, Target};
 use rce_cluster::model::cluster_view::{ClusterView, SeedAddress};
 use rce_cluster::model::errors::QueryError;
@@ -93,7 +93,7 @@ impl Seeds {
         slow: bool,
         last: Option<&ClusterView>,
         limit: Duration,
-    ) -> (BTreeSet<Target>, Vec<ClassifiedReplies>) {
+    ) -> (BTreeSet<Target>, Vec<Replies>) {
         let uses_all = slow || last.is_none_or(|view| view.count_reachable() == 0);
         self.collect_results();
 

@@ -20,7 +20,7 @@ use super::request::{Responses, Timing};
 use super::shared_connection::SharedConnection;
 use crate::schedule::QueryOptions;
 use crate::system_clock;
-use rce_cluster::commands::{ClassifiedReplies, CommandId, CommandReply, Replies};
+use rce_cluster::commands::{CommandId, CommandReply, Replies};
 use rce_cluster::model::address::Target;
 use rce_cluster::model::errors::{ClassifiedError, ErrorCause, QueryError};
 use rce_cluster::model::node_snapshot::{KeyCount, SlotStat};
@@ -97,11 +97,6 @@ impl NodeClient {
     /// Sends all commands that are due, and returns within the timeout. During the pause after failed attempts to connect it
     /// returns the last error at once.
     pub async fn query(&mut self, options: QueryOptions<'_>) -> Replies {
-        self.query_with_cause(options).await.replies
-    }
-
-    /// Like [`Self::query`], and also returns the cause of an error.
-    pub async fn query_with_cause(&mut self, options: QueryOptions<'_>) -> ClassifiedReplies {
         let mut replies = Replies::new(self.target.clone(), system_clock::now());
         let started = Instant::now();
         if let Some(backoff) = self.backoff.as_ref().filter(|backoff| started < backoff.until) {
@@ -131,30 +126,21 @@ impl NodeClient {
             self.refused_users.update(&replies);
         }
         replies.exporter_commands = self.commands + self.sent_pings;
-        ClassifiedReplies { replies, error_cause: None }
+        replies
     }
 
     /// Sends only these commands, and adds their replies to those of the same poll.
-    pub async fn query_more(&mut self, commands: &[CommandId], replies: Replies) -> Replies {
-        self.query_more_with_cause(commands, ClassifiedReplies { replies, error_cause: None }).await.replies
-    }
-
-    /// Like [`Self::query_more`], and also returns the cause of an error.
-    pub(crate) async fn query_more_with_cause(
-        &mut self,
-        commands: &[CommandId],
-        mut node: ClassifiedReplies,
-    ) -> ClassifiedReplies {
+    pub async fn query_more(&mut self, commands: &[CommandId], mut replies: Replies) -> Replies {
         match self.send_for_poll(Commands::Only(commands)).await {
             Ok(responses) => {
                 if let Some(connection) = &mut self.idle.lock().connection {
                     connection.last_replies.record_denials(&responses.command_replies);
                 }
-                node.replies.command_replies.extend(responses.command_replies);
+                replies.command_replies.extend(responses.command_replies);
             }
-            Err(failure) => return node.replies.with_error(failure.reason),
+            Err(failure) => return replies.with_error(failure.reason),
         }
-        node
+        replies
     }
 
     /// Counts the keys of these slots, and all keys of the node before and after them.

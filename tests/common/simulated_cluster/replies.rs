@@ -115,6 +115,7 @@ impl Cluster {
             response_time: Some(RESPONSE),
             duration: TOOK,
             error: None,
+            error_cause: None,
             command_replies: asked.map(answer).collect(),
             slot_key_counts: node.key_counts.iter().map(key_count).collect(),
             full_key_count: Err(CommandError::NotQueried),

@@ -183,6 +183,7 @@ fn replies(answers: Vec<(CommandId, Reply)>) -> Replies {
         response_time: None,
         duration: Duration::ZERO,
         error: None,
+        error_cause: None,
         command_replies: answers.into_iter().map(answer).collect(),
         slot_key_counts: Vec::new(),
         full_key_count: Err(CommandError::NotQueried),

@@ -1,17 +1,15 @@
 //! Results depend on the cause of an error, which is decided where the error arises, and not on its text.
 
-use std::iter::once;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
 use rce_analysis::history::History;
-use rce_analysis::poll_result::{
-    AnalysisSettings, Snapshots, analyze_snapshots, parse_all_nodes_with_causes,
-};
-use rce_cluster::commands::{ClassifiedReplies, Replies};
+use rce_analysis::poll_result::{AnalysisSettings, Snapshots, analyze_snapshots, parse_all_nodes};
+use rce_cluster::commands::Replies;
 use rce_cluster::model::errors::{ErrorCause, QueryError};
 use rce_cluster::model::reply::Reply;
+use rce_cluster::parse::parse_replies;
 use rce_polling::capture::{self, Anonymiser};
 use rce_polling::config::{self, Credentials, Secret, Tls};
 use tokio::net::TcpStream;
@@ -96,14 +94,14 @@ fn list_tls_cases(authority: &Authority) -> Vec<Case> {
 }
 
 /// The replies of one failed query for each cause.
-async fn provoke_errors() -> Vec<ClassifiedReplies> {
+async fn provoke_errors() -> Vec<Replies> {
     let authority = Authority::new();
     let cases = list_plain_cases().into_iter().chain(list_tls_cases(&authority));
     join_all(cases.map(provoke_error)).await
 }
 
 /// Queries the node of a case, and checks that the query fails with the cause of the case.
-async fn provoke_error((cluster, script, cause): Case) -> ClassifiedReplies {
+async fn provoke_error((cluster, script, cause): Case) -> Replies {
     let node = script.spawn().await;
     if cause == ErrorCause::ConnectionRefused {
         // The node closes its port a moment after it has started.
@@ -111,10 +109,9 @@ async fn provoke_error((cluster, script, cause): Case) -> ClassifiedReplies {
     }
 
     let mut client = TestClient::with_timeout(cluster, node.target(), Duration::from_secs(5));
-    let failed = client.query_with_cause().await;
+    let failed = client.query().await;
 
-    let snapshot =
-        parse_all_nodes_with_causes(once(failed.as_pair()), &mut Default::default(), None).remove(0);
+    let snapshot = parse_replies(&failed, &mut Default::default());
     assert_eq!(snapshot.error_cause, Some(cause), "{:?}", snapshot.query_result);
     failed
 }
@@ -138,23 +135,20 @@ fn reword(error: &mut QueryError) {
 
 /// What is decided if a seed, one primary, or all nodes fail like this for two polls: the state of each check, the situation and
 /// advice of each finding, and the notes. `change` is applied to the errors of the parsed replies.
-fn list_verdicts(failed: &ClassifiedReplies, change: fn(&mut QueryError)) -> Vec<String> {
+fn list_verdicts(failed: &Replies, change: fn(&mut QueryError)) -> Vec<String> {
     let mut verdicts = Vec::new();
     for (first_poll, failing) in [(1, 6), (0, 1), (0, 6)] {
         let mut history = History::default();
         for poll in first_poll..3 {
             let mut replies = Cluster::healthy(3, 1).later(Duration::from_secs(5 * poll)).replies();
-            let mut causes = vec![None; replies.len()];
             let failing_now = if poll == 0 { 0 } else { failing };
-            for (node, cause) in replies.iter_mut().zip(&mut causes).take(failing_now) {
+            for node in replies.iter_mut().take(failing_now) {
                 let target = node.target.clone();
                 let queried_at = node.queried_at;
-                *node = Replies { target, queried_at, ..failed.replies.clone() };
-                *cause = failed.error_cause;
+                *node = Replies { target, queried_at, ..failed.clone() };
             }
 
-            let mut nodes =
-                parse_all_nodes_with_causes(replies.iter().zip(causes), &mut history.parse_cache, None);
+            let mut nodes = parse_all_nodes(&replies, &mut history.parse_cache, None);
             for node in &mut nodes {
                 if let Err(error) = &mut Arc::make_mut(node).query_result {
                     change(error);
@@ -183,12 +177,12 @@ async fn rewording_an_error_changes_no_verdict() {
         let verdicts = list_verdicts(&original, |_| {});
 
         let mut reworded = original.clone();
-        if let Some(error) = &mut reworded.replies.error {
+        if let Some(error) = &mut reworded.error {
             reword(error);
         }
-        assert_eq!(list_verdicts(&reworded, reword), verdicts, "{:?}", original.replies.error);
+        assert_eq!(list_verdicts(&reworded, reword), verdicts, "{:?}", original.error);
 
-        let without_cause = ClassifiedReplies { error_cause: None, ..reworded };
+        let without_cause = Replies { error_cause: None, ..reworded };
         if list_verdicts(&without_cause, reword) != verdicts {
             depend_on_cause += 1;
         }
@@ -201,33 +195,13 @@ async fn rewording_an_error_changes_no_verdict() {
 async fn capture_keeps_the_verdicts_also_without_the_texts() {
     for original in provoke_errors().await {
         let dir = tempfile::tempdir().unwrap();
-        let mut anonymised = [original.replies.clone()];
+        let mut anonymised = [original.clone()];
         Anonymiser::from_replies(&anonymised).anonymise(&mut anonymised);
-        capture::write_with_causes(dir.path(), once((&anonymised[0], original.error_cause))).unwrap();
+        capture::write(dir.path(), &anonymised).unwrap();
 
-        let (_, read) = capture::read_with_causes(dir.path()).unwrap().remove(0);
+        let (_, read) = capture::read(dir.path()).unwrap().remove(0);
 
-        assert_eq!(
-            list_verdicts(&read, |_| {}),
-            list_verdicts(&original, |_| {}),
-            "{:?}",
-            original.replies.error
-        );
-    }
-}
-
-/// Users of the public methods have only the text of an error, and not its cause. After a message was reworded, add the new
-/// text to `released_texts.rs`.
-#[tokio::test]
-async fn public_methods_understand_the_current_texts() {
-    for original in provoke_errors().await {
-        let only_text = ClassifiedReplies { error_cause: None, ..original.clone() };
-        assert_eq!(
-            list_verdicts(&only_text, |_| {}),
-            list_verdicts(&original, |_| {}),
-            "{:?}",
-            original.replies.error
-        );
+        assert_eq!(list_verdicts(&read, |_| {}), list_verdicts(&original, |_| {}), "{:?}", original.error);
     }
 }
 
@@ -237,16 +211,14 @@ fn list_firing(cause: ErrorCause, failing: &[usize]) -> Vec<(&'static str, &'sta
     let mut firing = Vec::new();
     for poll in 0..120 {
         let mut replies = Cluster::healthy(3, 1).later(Duration::from_secs(5 * poll)).replies();
-        let mut causes = vec![None; replies.len()];
         if poll > 1 {
             for &index in failing {
                 let node = Replies::new(replies[index].target.clone(), replies[index].queried_at);
-                replies[index] = Replies { error: Some(QueryError::Connect("failed".to_owned())), ..node };
-                causes[index] = Some(cause);
+                replies[index] = node.with_error(QueryError::Connect("failed".to_owned()).with_cause(cause));
             }
         }
 
-        let nodes = parse_all_nodes_with_causes(replies.iter().zip(causes), &mut history.parse_cache, None);
+        let nodes = parse_all_nodes(&replies, &mut history.parse_cache, None);
         let snapshots = Snapshots { nodes, polled_at: replies[0].queried_at, ..Snapshots::default() };
 
         firing.clear();

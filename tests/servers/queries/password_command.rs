@@ -98,8 +98,8 @@ async fn later_query_uses_password_of_a_slow_program() {
     let node = FakeNode::healthy().password("secret").spawn().await;
     let mut client = program.client(&node, Duration::from_millis(500));
 
-    let failed = client.query_with_cause().await;
-    let error = failed.replies.error.unwrap();
+    let failed = client.query().await;
+    let error = failed.error.unwrap();
     assert!(error.to_string().contains("waiting for password_command"), "{error}");
     assert_eq!(failed.error_cause, Some(ErrorCause::Other), "the node is not the one that hangs");
     assert_eq!(node.connections(), 0);
