@@ -276,7 +276,8 @@ fn analyze_all_nodes(settings: &AnalysisSettings, nodes: &[PastedNode], listed: 
 }
 
 fn analyze(settings: &AnalysisSettings, snapshots: Vec<NodeSnapshot>) -> PollResult {
-    let view = build_pasted_view(&settings.service, snapshots.into_iter().map(Arc::new).collect());
+    let mut view = build_pasted_view(&settings.service, snapshots.into_iter().map(Arc::new).collect());
+    view.operator = Arc::clone(&settings.operator);
     analyze_snapshots(
         settings,
         Snapshots { joined: Some(view), ..Snapshots::default() },

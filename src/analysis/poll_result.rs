@@ -20,6 +20,7 @@ use rce_cluster::model::errors::ErrorCause;
 use rce_cluster::model::finding::CheckState;
 use rce_cluster::model::impact::{Effect, Impact};
 use rce_cluster::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::operator::Operator;
 use rce_cluster::model::service::ServiceSettings;
 use rce_cluster::model::slots::{SLOT_COUNT, SlotSet};
 use rce_cluster::model::time::{MonotonicTime, OwnPause, WallClock};
@@ -37,6 +38,10 @@ pub struct AnalysisSettings {
     pub naming: AddressTranslator,
     /// What is configured about the service that runs the cluster.
     pub service: ServiceSettings,
+    /// The configured owner and environment.
+    pub labels: ClusterLabels,
+    /// How people run printed commands.
+    pub operator: Arc<Operator>,
     /// Time between polls.
     pub interval: Duration,
     /// Thresholds of the checks.
@@ -187,6 +192,7 @@ impl Snapshots {
         let service = &settings.service;
         let mut view =
             build_view(naming, service, nodes, seeds.as_ref(), previous, self.polled_at, self.duration);
+        view.operator = Arc::clone(&settings.operator);
         view.memory_used_ratio = Some(settings.limits.memory_used_ratio);
         view.out_of_files = skipped.iter().filter_map(|node| node.query_result.clone().err()).collect();
         view
@@ -231,7 +237,7 @@ pub fn analyze_snapshots(
     let is_resuming = history.is_resuming();
     let total_failures = checks::assume_total_outage(&context);
 
-    let labels = settings.service.labels.clone();
+    let labels = settings.labels.clone();
     history.add_limits(&settings.limits, &settings.expect, view.polled_at);
     let (alerts, former_alerts) = history.decide_labelled_alerts(&check_results, &view, &labels);
     history.smooth_findings(&mut check_results, &alerts, &view);

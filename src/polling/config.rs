@@ -49,6 +49,8 @@ pub use errors::ConfigErrors;
 pub use paths::describe_path;
 use rce_cluster::model::address::{Address, Target};
 use rce_cluster::model::check_limits::{Expect, Limits};
+use rce_cluster::model::cluster_labels::ClusterLabels;
+use rce_cluster::model::operator::Operator;
 use rce_cluster::model::service::ServiceSettings;
 use rce_cluster::model::time::DEFAULT_POLL_INTERVAL;
 use rce_cluster::model::units;
@@ -156,6 +158,10 @@ pub struct Cluster {
     pub prefer_hostnames: bool,
     /// The service that runs the cluster, and what is configured about it.
     pub service: ServiceSettings,
+    /// Keys `owner` and `environment`: who runs the cluster, and for what.
+    pub labels: ClusterLabels,
+    /// How people run printed commands.
+    pub operator: Arc<Operator>,
     /// The expected size of the cluster.
     pub expect: Expect,
     /// Thresholds of the checks.
@@ -168,6 +174,16 @@ pub struct Cluster {
     pub latency_stats: bool,
     /// Also query HOTKEYS GET. The names of keys are shown on the pages, in JSON and in the report of `check`.
     pub hot_keys: bool,
+    /// Test whether the nodes accept new connections. Some services limit new connections, or charge for them.
+    pub connection_probes: bool,
+    /// Send PINGs between the polls, to measure stalls.
+    pub stall_pings: bool,
+    /// Look up the names of hosts and pods in DNS.
+    pub name_lookups: bool,
+    /// The names of the keys whose lengths are read. It also has those of `watched_schedules`.
+    pub watched_keys: Vec<Arc<str>>,
+    /// The names of the sorted sets whose scores are the times of jobs.
+    pub watched_schedules: Vec<Arc<str>>,
 }
 
 impl Cluster {

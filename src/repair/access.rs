@@ -103,7 +103,7 @@ impl Access {
             Self::from_arguments(sources, addresses)?
         };
         this.host_names = nodes.iter().copied().filter(|it| is_host_name(it)).cloned().collect();
-        this.username = username.or(this.cluster.service.operator.username.clone()).unwrap_or(this.username);
+        this.username = username.or(this.cluster.operator.username.clone()).unwrap_or(this.username);
 
         this.has_password_from_input = password_file.as_deref() == Some("-");
         let password = match password_file {
@@ -299,7 +299,7 @@ impl Access {
 
     fn create_poller(&self, seeds: Vec<Target>, credentials: Credentials) -> Poller {
         let mut cluster = Cluster { seeds, credentials, ..self.cluster.clone() };
-        cluster.service.watched_keys.clear();
+        cluster.watched_keys.clear();
         let cluster = Arc::new(cluster);
         let poller = Poller::new(&cluster, self.poll, History::default(), PollerContext::default())
             .with_complete_first_poll()

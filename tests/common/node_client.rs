@@ -8,6 +8,7 @@ use std::time::Duration;
 use rce_cluster::commands::Replies;
 use rce_cluster::model::address::Target;
 use rce_cluster::model::check_limits::{Expect, Limits};
+use rce_cluster::model::cluster_labels::ClusterLabels;
 use rce_cluster::model::service::ServiceSettings;
 use rce_polling::config::{Cluster, Credentials, Secret};
 use rce_polling::dns::Resolver;
@@ -26,12 +27,19 @@ pub fn cluster() -> Cluster {
         address_map: BTreeMap::new(),
         prefer_hostnames: false,
         service: ServiceSettings::default(),
+        labels: ClusterLabels::default(),
+        operator: Arc::default(),
         expect: Expect::default(),
         limits: Limits::default(),
         checks: BTreeMap::new(),
         command_stats: false,
         latency_stats: false,
         hot_keys: false,
+        connection_probes: true,
+        stall_pings: true,
+        name_lookups: true,
+        watched_keys: Vec::new(),
+        watched_schedules: Vec::new(),
     }
 }
 

@@ -10,10 +10,6 @@ mod table;
 pub use replacements::Replacement;
 pub use table::{SELF_HOSTED, SERVICES};
 
-use std::sync::Arc;
-
-use super::cluster_labels::ClusterLabels;
-use super::operator::Operator;
 use super::units;
 
 /// A managed service, or a server that is not Redis or Valkey: a row of [`SERVICES`].
@@ -95,20 +91,6 @@ pub struct ServiceSettings {
     pub seed_hosts: Vec<String>,
     /// Whether connections to the nodes use TLS.
     pub uses_tls: bool,
-    /// Key `connection_probes` is `false`: some services limit new connections, or charge for them.
-    pub skips_probes: bool,
-    /// Key `stall_pings` is `false`.
-    pub skips_pings: bool,
-    /// Key `name_lookups` is `false`.
-    pub skips_name_lookups: bool,
-    /// Keys `owner` and `environment`: who runs the cluster, and for what.
-    pub labels: ClusterLabels,
-    /// Key `operator`: how people run printed commands.
-    pub operator: Arc<Operator>,
-    /// Key `watched_keys`: the names of the keys whose lengths are read. It also has those of `watched_schedules`.
-    pub watched_keys: Vec<Arc<str>>,
-    /// Key `watched_schedules`: the names of the sorted sets whose scores are the times of jobs.
-    pub watched_schedules: Vec<Arc<str>>,
 }
 
 /// Facts about the servers of a cluster. Keys of `service_facts:`; an absent key has the value that holds for the service.

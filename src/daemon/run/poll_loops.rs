@@ -158,7 +158,7 @@ impl PollLoops {
         first_polls: ConcurrencyLimit,
     ) -> PollLoop {
         let published = ServedCluster::new(Arc::clone(&cluster.name), poll.interval, publisher.subscribe())
-            .with_labels(cluster.service.labels.clone());
+            .with_labels(cluster.labels.clone());
         let context = PollerContext {
             counters: self.exporter_metrics.cluster_counters(&cluster.name),
             other_clusters: self.other_clusters.clone(),

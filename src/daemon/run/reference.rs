@@ -70,7 +70,7 @@ pub(super) fn insert_configured_user(text: &str, clusters: &[Arc<Cluster>], caut
 
 /// The exporter's user; `None` if it is unknown, or if it may be a password in the wrong place.
 fn find_printable_user(cluster: &Cluster) -> Option<String> {
-    if cluster.service.operator.is_user_doubtful {
+    if cluster.operator.is_user_doubtful {
         return None;
     }
     cluster.credentials.read_user_name()
@@ -80,13 +80,13 @@ fn find_printable_user(cluster: &Cluster) -> Option<String> {
 pub(super) fn render_key_permissions(clusters: &[Arc<Cluster>]) -> String {
     let mut text = String::new();
     for cluster in clusters {
-        let keys = &cluster.service.watched_keys;
+        let keys = &cluster.watched_keys;
         if keys.is_empty() {
             continue;
         }
 
         let name = &cluster.name;
-        let has_schedules = !cluster.service.watched_schedules.is_empty();
+        let has_schedules = !cluster.watched_schedules.is_empty();
         let Some(user) = find_printable_user(cluster) else {
             text += &format!(
                 "\n# The watched keys of cluster {name} are left out, because its user name cannot be read, or may be a password.\n"

@@ -82,7 +82,7 @@ impl HostNameReader {
 
     /// Starts to look up the nodes that are due, unless the last lookups still run.
     pub(super) fn look_up_due(&mut self, view: &ClusterView) {
-        if !self.task.is_empty() || self.cluster.service.skips_name_lookups {
+        if !self.task.is_empty() || !self.cluster.name_lookups {
             return;
         }
 

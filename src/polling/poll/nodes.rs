@@ -126,9 +126,9 @@ impl Nodes {
     /// Lists the nodes whose late replies the PING task examines, and updates their usual round-trip times. The list is empty if the
     /// service charges for each request, or if PINGs and probes are both turned off.
     pub(super) fn list_pinged(&self, result: &PollResult) -> Vec<PingedNode> {
-        let service = &self.connector.cluster.service;
+        let cluster = &self.connector.cluster;
         let history = &result.history;
-        if result.view.facts.charges_for_requests() || (service.skips_pings && service.skips_probes) {
+        if result.view.facts.charges_for_requests() || (!cluster.stall_pings && !cluster.connection_probes) {
             return Vec::new();
         }
 
@@ -141,7 +141,7 @@ impl Nodes {
                 client.idle.lock().path = Duration::from_secs_f64(usual);
             }
 
-            let is_measured = !service.skips_pings && serves_clients(member, requests);
+            let is_measured = cluster.stall_pings && serves_clients(member, requests);
             nodes.push(PingedNode {
                 target: client.target().clone(),
                 connection: client.idle.clone(),

@@ -203,6 +203,7 @@ mod tests {
     use super::*;
     use crate::config::Credentials;
     use rce_cluster::model::check_limits::{Expect, Limits};
+    use rce_cluster::model::cluster_labels::ClusterLabels;
     use rce_cluster::model::service::ServiceSettings;
     use rce_cluster::model::time::MonotonicTime;
 
@@ -217,12 +218,19 @@ mod tests {
             address_map: BTreeMap::new(),
             prefer_hostnames: false,
             service: ServiceSettings::default(),
+            labels: ClusterLabels::default(),
+            operator: Arc::default(),
             expect: Expect::default(),
             limits: Limits::default(),
             checks: BTreeMap::new(),
             command_stats: false,
             latency_stats: false,
             hot_keys: false,
+            connection_probes: true,
+            stall_pings: true,
+            name_lookups: true,
+            watched_keys: Vec::new(),
+            watched_schedules: Vec::new(),
         }
     }
 

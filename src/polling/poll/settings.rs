@@ -16,6 +16,8 @@ pub fn analysis_settings(cluster: &Cluster, interval: Duration) -> AnalysisSetti
         cluster: cluster.name.clone(),
         naming,
         service: cluster.service.clone(),
+        labels: cluster.labels.clone(),
+        operator: cluster.operator.clone(),
         interval,
         limits: cluster.limits.clone(),
         expect: cluster.expect,

@@ -51,7 +51,11 @@ struct FinishedRequest {
 impl KeyReader {
     pub(super) fn new(settings: Poll, connector: Arc<Connector>, histories: KeyHistories) -> Self {
         Self {
-            plan: ReadPlan::new(&connector.cluster.service, histories),
+            plan: ReadPlan::new(
+                &connector.cluster.watched_keys,
+                &connector.cluster.watched_schedules,
+                histories,
+            ),
             settings,
             connector,
             clients: BTreeMap::new(),

@@ -77,7 +77,7 @@ impl Connector {
 
     /// Whether the nodes are probed with new connections.
     pub(crate) fn has_probes(&self) -> bool {
-        !self.cluster.service.skips_probes
+        self.cluster.connection_probes
     }
 
     /// Lists the logins to try. If the password ends in a line break, the form that was last accepted, with or without it, comes first.

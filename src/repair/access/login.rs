@@ -65,8 +65,7 @@ impl Access {
 
     /// What to do about a login that has failed.
     pub(crate) fn advise_login(&self) -> &'static str {
-        if self.cluster.service.operator.uses_exec() || std::env::var_os("KUBERNETES_SERVICE_HOST").is_some()
-        {
+        if self.cluster.operator.uses_exec() || std::env::var_os("KUBERNETES_SERVICE_HOST").is_some() {
             "Use the login of an operator. With `exec -it` and without --yes, the command asks for it. Otherwise send the password as \
              the first line through `exec -i`, and add `--cluster.password-file -` and --user NAME."
         } else {

@@ -43,7 +43,7 @@ impl Session {
     }
 
     fn write_without_terminal(&self, operation: Operation) -> String {
-        let operator = &self.access.cluster().service.operator;
+        let operator = &self.access.cluster().operator;
         let start =
             if operator.uses_exec() { operator.write_call_without_terminal() } else { EXPORTER.to_owned() };
         let mut words = vec![start, Repair { operation, ..self.command.clone() }.to_command_line()];

@@ -101,7 +101,7 @@ impl Session {
 
     /// The command line of another operation, with the flags of this call and for the cluster as it is now.
     pub(crate) fn write_call(&self, operation: &Operation) -> String {
-        let operator = &self.access.cluster().service.operator;
+        let operator = &self.access.cluster().operator;
         let is_pasted = operator.uses_exec() && self.terminal.is_interactive();
         let start = if is_pasted { operator.write_call(EXPORTER) } else { EXPORTER.to_owned() };
 

@@ -14,7 +14,6 @@ use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::errors::QueryError;
 use rce_cluster::model::reply::Reply;
 use rce_cluster::model::server_version::Feature;
-use rce_cluster::model::service::ServiceSettings;
 use rce_cluster::model::time::{MonotonicTime, WallTime};
 use rce_cluster::model::watched_keys::key_commands::KeyCall;
 use rce_cluster::model::watched_keys::{MAX_CLUSTER_GROUPS, ReadFailure, WatchedKey};
@@ -40,10 +39,15 @@ pub struct ReadPlan {
 }
 
 impl ReadPlan {
-    pub fn new(settings: &ServiceSettings, KeyHistories(mut histories): KeyHistories) -> Self {
-        let mut keys = Vec::with_capacity(settings.watched_keys.len());
-        for name in &settings.watched_keys {
-            let mut key = KeyTracker::new(name, settings.watched_schedules.contains(name));
+    /// `schedules` are those of the `names` that are sorted sets with the times of jobs.
+    pub fn new(
+        names: &[Arc<str>],
+        schedules: &[Arc<str>],
+        KeyHistories(mut histories): KeyHistories,
+    ) -> Self {
+        let mut keys = Vec::with_capacity(names.len());
+        for name in names {
+            let mut key = KeyTracker::new(name, schedules.contains(name));
             if let Some(earlier) = histories.remove(name) {
                 key.continue_from(earlier);
             }

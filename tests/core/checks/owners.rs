@@ -20,7 +20,7 @@ fn with_dead_shard(second: u64) -> Cluster {
 
 /// Polls with this owner. Returns the series of the alert as `OWNER=VALUE`.
 fn poll_alerts(analyzer: &mut Analyzer, owner: Option<&str>, second: u64) -> Vec<String> {
-    analyzer.setup.service.labels.owner = owner.map(Arc::from);
+    analyzer.setup.labels.owner = owner.map(Arc::from);
     analyzer.setup.interval = Duration::from_secs(300);
 
     let samples = samples(&Arc::new(analyzer.poll(&with_dead_shard(second)).0));
@@ -42,8 +42,7 @@ fn only_up_and_alert_get_the_labels_and_values_stay_text() {
     assert!(plain.iter().all(|(_, labels, _)| !labels.contains_key("redis_owner")));
 
     let mut analyzer = Analyzer::new();
-    analyzer.setup.service.labels =
-        ClusterLabels { owner: Some(owner.into()), environment: Some("test".into()) };
+    analyzer.setup.labels = ClusterLabels { owner: Some(owner.into()), environment: Some("test".into()) };
     let labelled = samples(&Arc::new(analyzer.poll(&Cluster::healthy(3, 1)).0));
 
     assert_eq!(labelled.series(), plain.series());

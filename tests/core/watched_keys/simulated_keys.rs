@@ -7,7 +7,6 @@ use std::time::Duration;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::errors::QueryError;
 use rce_cluster::model::reply::Reply;
-use rce_cluster::model::service::ServiceSettings;
 use rce_cluster::model::time::WallTime;
 use rce_cluster::model::watched_keys::WatchedKey;
 use rce_cluster::model::watched_keys::key_commands::{KeyArguments, KeyCall, KeyCommand};
@@ -42,7 +41,7 @@ type Fault = fn(&[KeyCall]) -> Option<QueryError>;
 pub(super) struct SimulatedKeys {
     pub(super) view: ClusterView,
     pub(super) plan: ReadPlan,
-    settings: ServiceSettings,
+    names: Vec<Arc<str>>,
     pub(super) keys: BTreeMap<String, Key>,
     /// The time of the servers, in seconds.
     time: u64,
@@ -61,11 +60,10 @@ impl SimulatedKeys {
 
     pub(super) fn on_cluster(cluster: &Cluster, keys: Vec<(String, Key)>) -> Self {
         let names = Vec::from_iter(keys.iter().map(|(name, _)| Arc::from(name.as_str())));
-        let settings = ServiceSettings { watched_keys: names, ..ServiceSettings::default() };
         Self {
             view: Arc::unwrap_or_clone(analyze(cluster).0.view),
-            plan: ReadPlan::new(&settings, KeyHistories::default()),
-            settings,
+            plan: ReadPlan::new(&names, &[], KeyHistories::default()),
+            names,
             time: NOW - 5,
             keys: keys.into_iter().collect(),
             fault: |_| None,
@@ -76,8 +74,8 @@ impl SimulatedKeys {
 
     /// Replaces the plan, as a reload of the configuration does.
     pub(super) fn reload(&mut self) {
-        let old = std::mem::replace(&mut self.plan, ReadPlan::new(&self.settings, KeyHistories::default()));
-        self.plan = ReadPlan::new(&self.settings, old.into_histories());
+        let old = std::mem::replace(&mut self.plan, ReadPlan::new(&self.names, &[], KeyHistories::default()));
+        self.plan = ReadPlan::new(&self.names, &[], old.into_histories());
     }
 
     pub(super) fn start_poll(&mut self, is_slow: bool) {

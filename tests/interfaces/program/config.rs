@@ -36,7 +36,7 @@ fn good(sources: &Sources) -> Config {
 /// Removes the name of the file from each cluster, which keeps it for printed commands.
 pub(super) fn without_file_name(mut config: Config) -> Config {
     for cluster in &mut config.clusters {
-        Arc::make_mut(&mut Arc::make_mut(cluster).service.operator).configuration = None;
+        Arc::make_mut(&mut Arc::make_mut(cluster).operator).configuration = None;
     }
     config
 }

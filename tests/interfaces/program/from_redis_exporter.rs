@@ -243,7 +243,7 @@ fn converts_single_keys_and_streams_and_explains_the_others() {
 
     let (text, cluster) = converted(&flags, &variables);
 
-    let keys = Vec::from_iter(cluster.service.watched_keys.iter().map(|key| &**key));
+    let keys = Vec::from_iter(cluster.watched_keys.iter().map(|key| &**key));
     assert_eq!(keys, ["celery", "bull:{mail}:wait", "a b,\"\n", "orders"], "{text}");
     for comment in [
         "item \"db1=other\": only keys of database 0",

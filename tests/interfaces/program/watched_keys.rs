@@ -29,7 +29,7 @@ fn load_text(text: &str) -> Result<Config, String> {
 }
 
 fn list_keys(config: &Config) -> Vec<&str> {
-    config.clusters[0].service.watched_keys.iter().map(|key| &**key).collect()
+    config.clusters[0].watched_keys.iter().map(|key| &**key).collect()
 }
 
 #[test]

@@ -106,8 +106,8 @@ fn probe_sends_only_login_and_ping_and_keeps_the_old_connection() {
 #[test]
 fn probes_can_be_turned_off() {
     let watched = Watched::start(0, |cluster| {
-        cluster.service.skips_probes = true;
-        cluster.service.skips_pings = true;
+        cluster.connection_probes = false;
+        cluster.stall_pings = false;
     });
     for _ in 0..5 {
         watched.until(|snapshot| snapshot.connection_probe == ConnectionProbe::Off);

@@ -32,7 +32,7 @@ async fn address_is_looked_up_in_the_hosts_file_and_then_in_dns() {
 }
 
 /// Whether one of many polls names the replica, which refuses connections.
-async fn is_replica_named(server: &DnsServer, skips_name_lookups: bool) -> bool {
+async fn is_replica_named(server: &DnsServer, name_lookups: bool) -> bool {
     let node = FakeNode::healthy().spawn().await;
     let replica = Address::new("127.0.0.2", node.address().port);
     let simulated = Cluster::healthy(1, 1).at("m1", &node.address()).at("r1", &replica);
@@ -44,13 +44,13 @@ async fn is_replica_named(server: &DnsServer, skips_name_lookups: bool) -> bool 
         ..cluster()
     };
     cluster.service.seed_hosts = vec!["redis.example".into()];
-    cluster.service.skips_name_lookups = skips_name_lookups;
+    cluster.name_lookups = name_lookups;
 
     let context = PollerContext { resolver: Some(server.resolver()), ..PollerContext::default() };
     let settings = Poll { timeout: Duration::from_secs(20), ..Poll::default() };
     let mut poller = Poller::new(&Arc::new(cluster), settings, History::default(), context);
 
-    let polls = if skips_name_lookups { 20 } else { 1000 };
+    let polls = if name_lookups { 1000 } else { 20 };
     for poll in 0..polls {
         let report = render_json([&poller.poll().await].into_iter()).to_string();
         if report.contains(&format!("{replica} (redis-1")) {
@@ -68,12 +68,12 @@ async fn is_replica_named(server: &DnsServer, skips_name_lookups: bool) -> bool 
 
 #[tokio::test]
 async fn name_comes_from_the_service_records_of_the_seed_unless_lookups_are_off() {
-    for skips_name_lookups in [false, true] {
+    for name_lookups in [true, false] {
         let server = DnsServer::start().await;
         server.add_service("redis.example", &["redis-1.redis.example"]);
         server.answer("redis-1.redis.example", Answer::Held(vec![[127, 0, 0, 2].into()]));
 
-        assert_eq!(is_replica_named(&server, skips_name_lookups).await, !skips_name_lookups);
-        assert_eq!(server.count_lookups("redis-1.redis.example") > 0, !skips_name_lookups);
+        assert_eq!(is_replica_named(&server, name_lookups).await, name_lookups);
+        assert_eq!(server.count_lookups("redis-1.redis.example") > 0, name_lookups);
     }
 }

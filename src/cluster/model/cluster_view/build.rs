@@ -70,7 +70,6 @@ fn fill_view(
     let duplicates = remove_duplicates(translator, &mut snapshots, previous);
 
     view.facts = determine_facts(service, &snapshots, previous);
-    view.operator = Arc::clone(&service.operator);
     view.non_members = membership.non_members;
     view.is_other_cluster = membership.is_other_cluster;
 

@@ -39,7 +39,7 @@ fn commands_for_the_whole_cluster_have_ipv6_addresses_without_brackets() {
 
 fn analyze_for(operator: Operator, cluster: &Cluster) -> CheckedPoll {
     let mut analyzer = Analyzer::new();
-    analyzer.setup.service.operator = Arc::new(operator);
+    analyzer.setup.operator = Arc::new(operator);
     analyzer.poll(cluster)
 }
 
@@ -110,7 +110,7 @@ fn reading_call_of_the_exporter_has_the_login_of_the_command_line() {
     let flags = flags.map(|(flag, value)| (flag.to_owned(), value.to_owned())).into();
 
     let config = load(&Sources { flags, seeds: vec!["10.0.0.1".into()], ..Sources::default() }).unwrap();
-    let operator = Operator::clone(&config.clusters[0].service.operator);
+    let operator = Operator::clone(&config.clusters[0].operator);
 
     let checked = analyze_for(operator, &Cluster::healthy(2, 0).assign("m1", 0..=16000));
 
