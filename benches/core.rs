@@ -107,7 +107,12 @@ fn partitioned_result(nodes: u16) -> PollResult {
 }
 
 fn polled(result: &PollResult) -> ClusterStatus<'_> {
-    ClusterStatus { name: &result.cluster, result: Some(result), now: result.view.polled_at.into() }
+    ClusterStatus {
+        name: &result.cluster,
+        labels: &result.labels,
+        result: Some(result),
+        now: result.view.polled_at.into(),
+    }
 }
 
 /// Parsing the replies of one node.

@@ -229,12 +229,13 @@ struct CheckSeries {
 fn presentable(result: &Arc<PollResult>) {
     let polled = ClusterStatus {
         name: &result.cluster,
+        labels: &result.labels,
         result: Some(result),
         now: result.view.polled_at.plus(TOOK).into(),
     };
 
     Page::read_with_any_words(&status::render_cluster_page(&polled));
-    Page::read_with_any_words(&status::render_start_page(&[polled], true));
+    Page::read_with_any_words(&status::render_start_page(&[polled], &Default::default(), true));
 
     let answers =
         [api::render_clusters(&[polled]), api::render_cluster(&polled), api::render_events(&polled)];

@@ -23,7 +23,7 @@ mod series_set;
 mod stats;
 mod watched_keys;
 
-pub use collector::{ClusterCollector, Scrape, encode};
+pub use collector::{Scrape, encode};
 pub use exposition_format::ExpositionFormat;
 pub use family::{FamilyName, MetricKind, SampleValue, encode_sample};
 pub use series_set::SeriesSet;

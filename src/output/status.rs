@@ -11,16 +11,14 @@ pub use pages::cluster_filter::ClusterFilter;
 pub use pages::cluster_page::render_cluster_page;
 pub use pages::html::{FAVICON, SCRIPT, STYLESHEET};
 pub use pages::incidents::{render_incident_markdown, render_incident_page};
-pub use pages::runbook_pages::{
-    render_runbook, render_runbook_index, render_runbook_page, write_runbook_for_clusters,
-};
-pub use pages::start_page::{render_filtered_start_page, render_start_page};
+pub use pages::runbook_pages::{render_runbook_index, render_runbook_page, write_runbook_for_clusters};
+pub use pages::start_page::render_start_page;
 pub use terminal::markdown::render_plain_text;
 
 /// The report of the command `check`.
 pub mod check_report {
     pub use crate::status::facts::verdict::{Verdict, compute_paste_verdict, compute_verdict, worst_verdict};
-    pub use crate::status::json::check_report::{add_labels, render_json};
+    pub use crate::status::json::check_report::render_json;
     pub use crate::status::json::paste::render_paste_json;
     pub use crate::status::terminal::brief::BriefOptions;
     pub use crate::status::terminal::check_report::{TextOptions, render_text};
@@ -30,12 +28,12 @@ pub mod check_report {
 /// What `plan rebalance` and `plan drain` print.
 pub mod move_plan {
     pub use crate::status::json::move_plan::{render_json, render_missing_plan};
-    pub use crate::status::terminal::move_plan::{render_text, render_text_with_names};
+    pub use crate::status::terminal::move_plan::render_text;
 }
 
 /// What `plan restart` prints.
 pub mod restart_plan {
-    pub use crate::status::json::restart_plan::{render_json, render_json_with_names};
+    pub use crate::status::json::restart_plan::render_json;
     pub use crate::status::terminal::restart_plan::{render_next_step, render_text};
 }
 
@@ -50,6 +48,7 @@ use std::sync::Arc;
 use facts::verdict::{Verdict, compute_verdict};
 use rce_analysis::incidents::Incident;
 use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::cluster_labels::ClusterLabels;
 use rce_cluster::model::time::Now;
 
 /// A configured cluster with its newest poll result at the time of a request.
@@ -57,6 +56,8 @@ use rce_cluster::model::time::Now;
 pub struct ClusterStatus<'a> {
     /// The configured name.
     pub name: &'a str,
+    /// The configured owner and environment.
+    pub labels: &'a ClusterLabels,
     /// The newest result; `None` until the first poll has finished.
     pub result: Option<&'a PollResult>,
     /// The exporter's clocks at the time of the request.

@@ -133,14 +133,9 @@ impl ExporterMetrics {
         Arc::clone(&self.connections)
     }
 
-    /// The current values of all metrics. If `cluster` is given, those of other clusters are left out, so that scrape
+    /// The current values of a set of series. If `cluster` is given, those of other clusters are left out, so that scrape
     /// targets for different clusters have no series in common. `wall` converts timestamps. Reads `/proc/self`.
-    pub fn collector(&self, cluster: Option<&str>, wall: WallClock) -> impl Collector + use<> {
-        self.collector_of_set(SeriesSet::All, cluster, wall)
-    }
-
-    /// Like [`Self::collector`], for one set of series.
-    pub fn collector_of_set(
+    pub fn collector(
         &self,
         set: SeriesSet,
         cluster: Option<&str>,
@@ -149,10 +144,10 @@ impl ExporterMetrics {
         families::collect(self, set, cluster, wall)
     }
 
-    /// The metrics of [`Self::collector`] as OpenMetrics text.
+    /// All series of [`Self::collector`] as OpenMetrics text.
     pub fn encode(&self, cluster: Option<&str>, wall: WallClock) -> String {
         let mut registry = Registry::default();
-        registry.register_collector(Box::new(self.collector(cluster, wall)));
+        registry.register_collector(Box::new(self.collector(SeriesSet::All, cluster, wall)));
         ExpositionFormat::OpenMetrics.encode_to_string(&registry)
     }
 }

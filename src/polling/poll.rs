@@ -193,13 +193,9 @@ impl Poller {
         self.history
     }
 
-    /// Polls at once and then once per interval, until `shutdown` completes. Calls `publish` with every result.
-    pub async fn run(&mut self, publish: impl Fn(PollResult), shutdown: impl Future<Output = ()>) {
-        self.run_with_history(|result, _| publish(result), shutdown).await;
-    }
-
-    /// Like [`Self::run`], but `publish` also gets the history after each poll.
-    pub async fn run_with_history(
+    /// Polls at once and then once per interval, until `shutdown` completes. Calls `publish` with the result and the history
+    /// after each poll.
+    pub async fn run(
         &mut self,
         mut publish: impl FnMut(PollResult, &History),
         shutdown: impl Future<Output = ()>,

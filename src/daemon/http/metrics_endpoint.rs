@@ -64,7 +64,7 @@ impl MetricsSource {
     /// The registry with the exporter's own metrics.
     fn own_registry(&self, set: SeriesSet) -> Registry {
         let mut registry = Registry::default();
-        let own = self.exporter.collector_of_set(set, self.cluster.as_deref(), self.now.wall_clock);
+        let own = self.exporter.collector(set, self.cluster.as_deref(), self.now.wall_clock);
         registry.register_collector(Box::new(own));
         registry
     }

@@ -59,7 +59,12 @@ impl LatestResult {
     }
 
     fn polled(&self) -> ClusterStatus<'_> {
-        ClusterStatus { name: &self.name, result: self.result.as_deref(), now: self.now }
+        ClusterStatus {
+            name: &self.name,
+            labels: &self.labels,
+            result: self.result.as_deref(),
+            now: self.now,
+        }
     }
 }
 
@@ -151,8 +156,8 @@ pub(super) async fn fleet(
     let can_reload = app.reload.is_some();
     let nodes = clusters.iter().map(LatestResult::nodes).sum();
     page(&headers, nodes, move || {
-        let clusters = Vec::from_iter(clusters.iter().map(|cluster| (cluster.polled(), &cluster.labels)));
-        status::render_filtered_start_page(&clusters, &ClusterFilter::from_query(&query), can_reload)
+        let clusters = Vec::from_iter(clusters.iter().map(LatestResult::polled));
+        status::render_start_page(&clusters, &ClusterFilter::from_query(&query), can_reload)
     })
     .await
 }
@@ -223,24 +228,16 @@ pub(super) fn asset(content_type: &'static str, text: &'static str) -> MethodRou
 pub(super) async fn clusters_json(State(app): State<Arc<AppState>>, headers: HeaderMap) -> Response {
     send_shared(&headers, JSON, app.json.clone(), all_results(&app), |clusters| {
         let report = status::api::render_clusters(&Vec::from_iter(clusters.iter().map(LatestResult::polled)));
-        add_labels(report, clusters).to_string() + "\n"
+        report.to_string() + "\n"
     })
     .await
 }
 
 pub(super) async fn cluster_json(cluster: LatestResult, headers: HeaderMap) -> Response {
     send_shared(&headers, JSON, cluster.json.clone(), vec![cluster], |one| {
-        add_labels(status::api::render_cluster(&one[0].polled()), one).to_string() + "\n"
+        status::api::render_cluster(&one[0].polled()).to_string() + "\n"
     })
     .await
-}
-
-/// Adds the owner and the environment to the clusters of a report that have had no poll yet.
-fn add_labels(mut report: Json, clusters: &[LatestResult]) -> Json {
-    for (index, cluster) in clusters.iter().enumerate().filter(|(_, cluster)| cluster.result.is_none()) {
-        status::check_report::add_labels(&mut report["clusters"][index], &cluster.labels);
-    }
-    report
 }
 
 pub(super) async fn events_json(cluster: LatestResult, headers: HeaderMap) -> Response {

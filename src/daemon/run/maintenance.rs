@@ -239,7 +239,7 @@ fn render(plans: &[(&PollResult, RestartPlan)], command: &PlanRestart) -> String
         ReportFormat::Text | ReportFormat::Brief => render_for_person(result, plan.clone(), command.watch),
         ReportFormat::Json => {
             let plan = name_nodes_in_plan(plan.clone(), &result.view, Reader::Program);
-            output::format_json(&restart_report::render_json_with_names(&result.cluster, &plan, &result.view))
+            output::format_json(&restart_report::render_json(&result.cluster, &plan, &result.view))
         }
     });
     texts.collect::<Vec<_>>().join("\n")

@@ -71,7 +71,7 @@ impl Supervisor {
                     rce_polling::fault_injection::panic_if_listed(&self.cluster.name, " with state");
                 }
             };
-            let polls = AssertUnwindSafe(poller.run_with_history(publish, wait_until_set(stop.clone())));
+            let polls = AssertUnwindSafe(poller.run(publish, wait_until_set(stop.clone())));
             let ended = polls.catch_unwind().await;
 
             let has_result = results.has_changed().unwrap_or(false);

@@ -122,7 +122,7 @@ async fn measure(poller: &mut Poller, interval: Duration) -> (PollResult, Result
 fn print_plans(plans: &[(PollResult, PlanResult)], format: ReportFormat) -> Output {
     let texts = plans.iter().map(|(result, plan)| match (plan, format) {
         (Ok(plan), ReportFormat::Text | ReportFormat::Brief) => {
-            move_plan::render_text_with_names(&result.cluster, plan, &result.view)
+            move_plan::render_text(&result.cluster, plan, &result.view)
         }
         (Ok(plan), ReportFormat::Json) => format_json(&move_plan::render_json(&result.cluster, plan)),
         (Err(reason), ReportFormat::Text | ReportFormat::Brief) => {

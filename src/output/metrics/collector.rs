@@ -29,11 +29,11 @@ static ROWS: LazyLock<Vec<Row>> = LazyLock::new(|| {
 /// Collector for the newest poll results of several clusters. It covers all of them at once because a metric family must
 /// occur only once in the exposition.
 #[derive(Debug)]
-pub struct ClusterCollector {
+struct ClusterCollector {
     /// The results, in the order of the exposition.
-    pub results: Vec<Arc<PollResult>>,
+    results: Vec<Arc<PollResult>>,
     /// The time of the scrape: determines which results are stale, and converts timestamps.
-    pub now: Now,
+    now: Now,
 }
 
 /// Returns the metrics of these results as text, without the exporter's own metrics.

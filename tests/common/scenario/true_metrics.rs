@@ -85,7 +85,12 @@ impl MetricJudge {
         }
 
         let now = Now { monotonic: result.view.polled_at, wall_clock: result.view.wall_clock };
-        let json = api::render_incidents(&ClusterStatus { name: "c", result: Some(result), now });
+        let json = api::render_incidents(&ClusterStatus {
+            name: "c",
+            labels: &result.labels,
+            result: Some(result),
+            now,
+        });
         let record = json["incidents"].get(0).unwrap_or(&json["incidents_without_alert"][0]);
         let stated = &record["slots_not_served"];
         let start = record["chart"]["start"].as_f64().unwrap();

@@ -65,7 +65,12 @@ impl Shop {
 }
 
 pub(super) fn to_status(checked: &CheckedPoll) -> ClusterStatus<'_> {
-    ClusterStatus { name: "shop", result: Some(&checked.0), now: checked.0.view.polled_at.into() }
+    ClusterStatus {
+        name: "shop",
+        labels: &checked.0.labels,
+        result: Some(&checked.0),
+        now: checked.0.view.polled_at.into(),
+    }
 }
 
 /// The incidents in JSON, newest first.

@@ -295,7 +295,7 @@ fn restart_plan_begins_with_replicas_and_hands_primaries_over() {
     assert!(!commands.is_empty(), "{text}");
     assert!(commands.iter().all(|line| line.starts_with("timeout ")), "{text}");
 
-    assert_eq!(restart_plan::render_json("orders", &plan)["steps"][1]["action"], "hand_over");
+    assert_eq!(restart_plan::render_json("orders", &plan, &result.view)["steps"][1]["action"], "hand_over");
 }
 
 #[test]

@@ -74,7 +74,7 @@ fn commands_of_a_plan_end_and_prove_their_move() {
 fn plan_without_measurements_states_its_assumption_and_promises_nothing() {
     for by in [Measure::Commands, Measure::Memory] {
         let plan = plan(by, 50_000, |_| None);
-        let text = render_text("c", &plan);
+        let text = render_text("c", &plan, &Default::default());
         let json = render_json("c", &plan);
 
         let lines: Vec<&str> = text.lines().collect();
@@ -96,7 +96,7 @@ fn plan_without_measurements_states_its_assumption_and_promises_nothing() {
 #[test]
 fn plan_with_measurements_promises_its_goal() {
     let plan = plan(Measure::Commands, 500_000, |slot| Some(u64::from(slot < 300)));
-    let text = render_text("c", &plan);
+    let text = render_text("c", &plan, &Default::default());
     let json = render_json("c", &plan);
 
     assert!(text.starts_with("c: rebalance by commands\n"), "{text}");
@@ -108,7 +108,7 @@ fn plan_with_measurements_promises_its_goal() {
 #[test]
 fn nothing_moves_for_one_hot_slot() {
     let plan = plan(Measure::Commands, 50_000, |slot| Some(if slot == 3300 { 1_000_000 } else { 1 }));
-    let text = render_text("c", &plan);
+    let text = render_text("c", &plan, &Default::default());
 
     assert!(text.contains("No slot moves."), "{text}");
     assert!(text.contains("slot 3300 of 10.0.0.1:6379"), "{text}");

@@ -22,7 +22,7 @@ const BROWSER_ACCEPT: &str = "Accept: text/html,application/xhtml+xml,applicatio
 
 fn polled(result: &PollResult) -> ClusterStatus<'_> {
     let now = result.view.polled_at.plus(Duration::from_millis(700)).into();
-    ClusterStatus { name: &result.cluster, result: Some(result), now }
+    ClusterStatus { name: &result.cluster, labels: &result.labels, result: Some(result), now }
 }
 
 fn html(result: &PollResult) -> String {
@@ -62,7 +62,8 @@ fn pages_are_valid_with_any_text_from_a_node() {
             let html = html(&result);
             Page::read(&html).one("main");
             assert!(html.len() < 200_000, "{} bytes", html.len());
-            Page::read(&status::render_start_page(&[polled(&result)], false)).one("main");
+            Page::read(&status::render_start_page(&[polled(&result)], &Default::default(), false))
+                .one("main");
         }
     }
 }
@@ -83,7 +84,11 @@ fn pages_are_valid_with_any_name_of_a_node_or_cluster() {
             let read = Page::read(&status::render_cluster_page(&polled));
             read.one("main");
             assert!(read.elements.iter().all(|element| element.name != "img"), "{name}");
-            Page::read(&status::render_start_page(&[polled, ClusterStatus { result: None, ..polled }], true));
+            Page::read(&status::render_start_page(
+                &[polled, ClusterStatus { result: None, ..polled }],
+                &Default::default(),
+                true,
+            ));
         }
     }
 }
@@ -266,7 +271,12 @@ fn missing_data_is_shown_with_the_reason() {
     assert!(unknown.contains("Checks with unknown result"), "{unknown}");
     assert!(unknown.contains("was not observed for long enough"), "{unknown}");
 
-    let new = ClusterStatus { name: "new", result: None, now: result.view.polled_at.into() };
+    let new = ClusterStatus {
+        name: "new",
+        labels: &Default::default(),
+        result: None,
+        now: result.view.polled_at.into(),
+    };
     let new = Page::read(&status::render_cluster_page(&new));
     assert!(section(&new, "verdict").contains("The first poll is still running"));
 
@@ -319,7 +329,7 @@ fn start_page_lists_the_worst_cluster_first() {
         named("d", &result),
     ];
 
-    let page = Page::read(&status::render_start_page(&rows, true));
+    let page = Page::read(&status::render_start_page(&rows, &Default::default(), true));
 
     let order: Vec<&str> =
         page.all("a").filter_map(|link| link.attribute("href").strip_prefix("/clusters/")).collect();
@@ -328,7 +338,7 @@ fn start_page_lists_the_worst_cluster_first() {
 
     assert!(page.one("main").text.contains("POST /-/reload"));
 
-    let without_reload = Page::read(&status::render_start_page(&rows, false));
+    let without_reload = Page::read(&status::render_start_page(&rows, &Default::default(), false));
     assert!(!without_reload.one("main").text.contains("POST /-/reload"));
 }
 
@@ -338,7 +348,8 @@ fn slot_coverage_is_unknown_while_no_node_replies_unless_all_hosts_refuse() {
     let two_down = healthy.clone().kill("m1").kill("m2");
     for (cluster, is_down) in [(two_down.clone().black_hole("m3"), false), (two_down.kill("m3"), true)] {
         let unreachable = analyze_second(&healthy, &cluster).0;
-        let start_page = Page::read(&status::render_start_page(&[polled(&unreachable)], false));
+        let start_page =
+            Page::read(&status::render_start_page(&[polled(&unreachable)], &Default::default(), false));
         let report = status::check_report::render_text([&unreachable].into_iter());
 
         for text in [&start_page.one("main").text, &page(&unreachable).one("main").text, &report] {

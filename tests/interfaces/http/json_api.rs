@@ -109,7 +109,12 @@ fn example_states() -> Vec<(&'static str, Cluster)> {
 }
 
 fn polled(result: &PollResult) -> ClusterStatus<'_> {
-    ClusterStatus { name: &result.cluster, result: Some(result), now: result.view.polled_at.into() }
+    ClusterStatus {
+        name: &result.cluster,
+        labels: &result.labels,
+        result: Some(result),
+        now: result.view.polled_at.into(),
+    }
 }
 
 fn assert_all_conform(schemas: &Schemas, polled: ClusterStatus<'_>, what: &str) {
@@ -135,7 +140,7 @@ fn every_response_conforms_to_the_published_schema() {
         assert_all_conform(&schemas, polled(&healed), what);
     }
 
-    let new = ClusterStatus { name: "new", result: None, now: START.into() };
+    let new = ClusterStatus { name: "new", labels: &Default::default(), result: None, now: START.into() };
     assert_all_conform(&schemas, new, "before the first poll");
 }
 

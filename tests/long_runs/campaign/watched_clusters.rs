@@ -219,8 +219,9 @@ fn run_poll_loops(config: &Config, notes: &Mutex<Vec<PollFindings>>, ended: &wat
         let mut ended = ended.clone();
         async move {
             let over = async move { drop(ended.wait_for(|ended| *ended).await) };
-            let mut run =
-                std::pin::pin!(poller.run(|result| drop(publish.send_replace(Some(Arc::new(result)))), over));
+            let mut run = std::pin::pin!(
+                poller.run(|result, _| drop(publish.send_replace(Some(Arc::new(result)))), over)
+            );
             loop {
                 tokio::select! {
                     _ = &mut run => return,

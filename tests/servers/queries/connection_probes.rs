@@ -47,7 +47,7 @@ impl Watched {
         let counters = Arc::clone(&context.counters);
         runtime.spawn(async move {
             let mut poller = Poller::new(&Arc::new(cluster), settings, History::default(), context);
-            let publish = move |result: rce_analysis::poll_result::PollResult| {
+            let publish = move |result: rce_analysis::poll_result::PollResult, _: &History| {
                 let mut own = result.view.members.iter().filter_map(|member| member.snapshot.clone());
                 if let Some(snapshot) = own.find(|snapshot| snapshot.target == target) {
                     drop(sender.send(snapshot));

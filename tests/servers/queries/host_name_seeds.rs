@@ -58,7 +58,7 @@ async fn poll(poller: &mut Poller) -> PollResult {
 
 /// Runs the poll loop and sends its results to `publisher`.
 fn run(mut poller: Poller, publisher: watch::Sender<Option<Arc<PollResult>>>) {
-    let publish = move |result| drop(publisher.send_replace(Some(Arc::new(result))));
+    let publish = move |result, _: &History| drop(publisher.send_replace(Some(Arc::new(result))));
     tokio::spawn(async move { poller.run(publish, pending()).await });
 }
 

@@ -77,7 +77,7 @@ fn poller(served: &Served, poll: Poll, history: History) -> Poller {
 fn run(mut poller: Poller) -> watch::Receiver<Option<Arc<PollResult>>> {
     let publisher = watch::Sender::new(None);
     let results = publisher.subscribe();
-    let publish = move |result| drop(publisher.send_replace(Some(Arc::new(result))));
+    let publish = move |result, _: &History| drop(publisher.send_replace(Some(Arc::new(result))));
     tokio::spawn(async move { poller.run(publish, pending()).await });
     results
 }

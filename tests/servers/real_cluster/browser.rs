@@ -300,12 +300,24 @@ fn check_large_pages(stage: &BrowserTest) {
         let broken_result = analyze(&broken).0;
         let healthy_result = analyze(&healthy).0;
         let now = broken_result.view.polled_at.into();
-        let mut fleet =
-            vec![ClusterStatus { name: "sessions", result: Some(&healthy_result), now }; size.into()];
-        fleet[0] = ClusterStatus { name: "orders", result: Some(&broken_result), now };
+        let mut fleet = vec![
+            ClusterStatus {
+                name: "sessions",
+                labels: &healthy_result.labels,
+                result: Some(&healthy_result),
+                now
+            };
+            size.into()
+        ];
+        fleet[0] = ClusterStatus {
+            name: "orders",
+            labels: &broken_result.labels,
+            result: Some(&broken_result),
+            now,
+        };
 
         let cluster_page = render_cluster_page(&fleet[0]);
-        let start_page = render_start_page(&fleet, false);
+        let start_page = render_start_page(&fleet, &Default::default(), false);
         for (name, html) in [("nodes", cluster_page), ("clusters", start_page)] {
             let page = format!("new DOMParser().parseFromString({}, 'text/html')", serde_json::json!(html));
             stage.browser.eval(&format!("document.body.replaceWith({page}.body)"));

@@ -82,6 +82,9 @@ fn summary_to_json(status: &ClusterStatus<'_>) -> Json {
             "notes": [],
         }),
     };
+    if status.result.is_none() {
+        check_report::add_labels(&mut cluster, status.labels);
+    }
     cluster["stale"] = status.is_stale().into();
     cluster
 }

@@ -43,7 +43,7 @@ pub(super) fn cluster_to_json(result: &PollResult, wall: WallClock) -> Json {
 }
 
 /// Adds the owner and the environment to the JSON of a cluster, if it has them.
-pub fn add_labels(cluster: &mut Json, labels: &ClusterLabels) {
+pub(super) fn add_labels(cluster: &mut Json, labels: &ClusterLabels) {
     for (key, value) in labels.pair_with(ClusterLabels::KEYS) {
         cluster[key] = value.into();
     }

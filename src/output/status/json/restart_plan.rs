@@ -7,30 +7,19 @@ use rce_analysis::maintenance::restart_plan::{RestartPlan, RestartStep};
 use rce_cluster::model::cluster_view::ClusterView;
 
 /// Returns the plan as JSON, version 1 of the schema.
-pub fn render_json(cluster: &str, plan: &RestartPlan) -> Json {
+pub fn render_json(cluster: &str, plan: &RestartPlan, view: &ClusterView) -> Json {
     json!({
         "version": 1,
         "cluster": cluster,
         "complete": plan.verdict().as_str(),
-        "steps": plan.steps.iter().map(step_to_json).collect::<Vec<_>>(),
+        "steps": plan.steps.iter().map(|step| step_to_json(step, view)).collect::<Vec<_>>(),
         "blocked": plan.blocked.iter().map(|answer| stop_answer::render_json(cluster, answer, None)).collect::<Vec<_>>(),
     })
 }
 
-/// Returns the plan as JSON, in which each step also has the `names` of the pods or hosts of its nodes.
-pub fn render_json_with_names(cluster: &str, plan: &RestartPlan, view: &ClusterView) -> Json {
-    let mut json = render_json(cluster, plan);
-    for step in json["steps"].as_array_mut().into_iter().flatten() {
-        let labels = step["nodes"].as_array().into_iter().flatten();
-        let members = labels.map(|label| view.member_by_label(label.as_str()?));
-        step["names"] =
-            members.map(|it| view.host_name(it?).or(view.pod_of(it?).map(|pod| pod.name))).collect();
-    }
-    json
-}
-
-fn step_to_json(step: &RestartStep) -> Json {
-    match step {
+/// Returns a step as JSON, with the `names` of the pods or hosts of its nodes.
+fn step_to_json(step: &RestartStep, view: &ClusterView) -> Json {
+    let mut json = match step {
         RestartStep::Restart(nodes) => json!({
             "action": "restart",
             "nodes": nodes.iter().map(|node| &*node.node).collect::<Vec<_>>(),
@@ -43,5 +32,10 @@ fn step_to_json(step: &RestartStep) -> Json {
             "commands": [handover.command],
             "wait_for": Vec::from_iter(Some(&handover.wait_command).filter(|command| !command.is_empty())),
         }),
-    }
+    };
+
+    let labels = json["nodes"].as_array().into_iter().flatten();
+    let members = labels.map(|label| view.member_by_label(label.as_str()?));
+    json["names"] = members.map(|it| view.host_name(it?).or(view.pod_of(it?).map(|pod| pod.name))).collect();
+    json
 }

@@ -16,11 +16,7 @@ use rce_cluster::model::units::format_duration;
 use rce_diagnosis::advice::{to_anchor, write_runbook};
 use rce_diagnosis::checks::{CHECKS, Check};
 
-/// Renders the page of a check's runbook.
-pub fn render_runbook(check: &Check) -> String {
-    render_runbook_page(check.code, &write_runbook(check))
-}
-
+/// Renders the Markdown of a runbook as a page.
 pub fn render_runbook_page(title: &str, markdown: &str) -> String {
     let content = html! { article.runbook { (PreEscaped(render_markdown(markdown))) } };
     Page { title, verdict: None, breadcrumb: Some(title), refresh_seconds: None, content }.render()

@@ -14,7 +14,6 @@ use crate::status::facts::paths::encode_path_segment;
 use crate::status::facts::text::format_covered_slots;
 use crate::status::facts::verdict::{Verdict, worst_verdict};
 use rce_analysis::poll_result::PollResult;
-use rce_cluster::model::cluster_labels::ClusterLabels;
 use rce_cluster::model::finding::Severity;
 use rce_cluster::model::plural::{choose_form, format_count};
 use rce_diagnosis::advice::Causes;
@@ -25,30 +24,18 @@ const DEFAULT_REFRESH_SECONDS: f64 = 5.0;
 const COLUMNS: [&str; 7] =
     ["Verdict", "Cluster", "Findings", "Nodes reachable", "Slots covered", "Last poll", "Metrics"];
 
-/// Renders the start page. `reload` is whether `POST /-/reload` is enabled.
-pub fn render_start_page(clusters: &[ClusterStatus<'_>], reload: bool) -> String {
-    let none = ClusterLabels::default();
-    let clusters =
-        clusters.iter().map(|status| (*status, status.result.map_or(&none, |result| &result.labels)));
-    render_filtered_start_page(&Vec::from_iter(clusters), &ClusterFilter::default(), reload)
-}
-
-/// Renders the start page for the clusters that a filter selects.
-pub fn render_filtered_start_page(
-    clusters: &[(ClusterStatus<'_>, &ClusterLabels)],
-    filter: &ClusterFilter,
-    reload: bool,
-) -> String {
-    let selected = clusters.iter().filter(|(_, labels)| filter.matches(labels));
-    let mut rows: Vec<_> = selected.map(|(status, labels)| (status.verdict(), status, *labels)).collect();
+/// Renders the start page for the clusters that a filter selects. `reload` is whether `POST /-/reload` is enabled.
+pub fn render_start_page(clusters: &[ClusterStatus<'_>], filter: &ClusterFilter, reload: bool) -> String {
+    let selected = clusters.iter().filter(|status| filter.matches(status.labels));
+    let mut rows: Vec<_> = selected.map(|status| (status.verdict(), status)).collect();
     // A stable sort: clusters with the same verdict keep the order of the configuration.
-    rows.sort_by_key(|(verdict, status, _)| Reverse((verdict.rank(), status.is_stale())));
+    rows.sort_by_key(|(verdict, status)| Reverse((verdict.rank(), status.is_stale())));
 
-    let worst = worst_verdict(rows.iter().map(|(verdict, ..)| *verdict));
-    let unhealthy = rows.iter().filter(|(verdict, ..)| *verdict != Verdict::Ok).count();
+    let worst = worst_verdict(rows.iter().map(|(verdict, _)| *verdict));
+    let unhealthy = rows.iter().filter(|(verdict, _)| *verdict != Verdict::Ok).count();
     let refresh = clusters
         .iter()
-        .filter_map(|(status, _)| status.refresh_seconds())
+        .filter_map(ClusterStatus::refresh_seconds)
         .reduce(f64::min)
         .unwrap_or(DEFAULT_REFRESH_SECONDS);
 
@@ -69,11 +56,11 @@ pub fn render_filtered_start_page(
             }
         }
         section #clusters aria-label="Clusters" {
-            (filter.render_links(&Vec::from_iter(clusters.iter().map(|(_, labels)| *labels))))
+            (filter.render_links(&Vec::from_iter(clusters.iter().map(|status| status.labels))))
             div.scroll tabindex="0" role="group" aria-label="Clusters" {
                 table.clusters {
                     (render_table_head(&COLUMNS))
-                    tbody { @for (verdict, status, labels) in &rows { (render_row(*verdict, status, labels)) } }
+                    tbody { @for (verdict, status) in &rows { (render_row(*verdict, status)) } }
                 }
             }
         }
@@ -87,8 +74,8 @@ pub fn render_filtered_start_page(
         .render()
 }
 
-fn render_row(verdict: Verdict, status: &ClusterStatus<'_>, labels: &ClusterLabels) -> Markup {
-    let labels = Vec::from_iter(labels.values().into_iter().flatten());
+fn render_row(verdict: Verdict, status: &ClusterStatus<'_>) -> Markup {
+    let labels = Vec::from_iter(status.labels.values().into_iter().flatten());
     html! {
         tr {
             td { (render_badge(verdict)) }

@@ -12,13 +12,8 @@ use rce_cluster::model::plural::{choose_form, format_count};
 /// Printed in place of a node's load after the plan if that load was not measured per slot.
 const UNKNOWN: &str = "?";
 
-/// Returns the plan as text.
-pub fn render_text(cluster: &str, plan: &MovePlan) -> String {
-    render_text_with_names(cluster, plan, &ClusterView::default())
-}
-
 /// Returns the plan as text, with the names that `view` has for the pods or hosts.
-pub fn render_text_with_names(cluster: &str, plan: &MovePlan, view: &ClusterView) -> String {
+pub fn render_text(cluster: &str, plan: &MovePlan, view: &ClusterView) -> String {
     write_to_string(|out| write_plan(out, cluster, plan, view))
 }
 

@@ -88,7 +88,12 @@ fn name_survives_a_restart_and_is_in_steps_alerts_pages_and_reports() {
         assert!(text.contains("10.0.0.4:6379 (redis-3"), "{text}");
     }
 
-    let status = ClusterStatus { name: "c", result: Some(&checked.0), now: checked.0.view.polled_at.into() };
+    let status = ClusterStatus {
+        name: "c",
+        labels: &checked.0.labels,
+        result: Some(&checked.0),
+        now: checked.0.view.polled_at.into(),
+    };
     assert!(render_cluster_page(&status).split("id=\"shards\"").nth(1).unwrap().contains("redis-3"));
 
     let labels = [("redis_node", "10.0.0.4:6379"), ("host_name", "redis-3")];

@@ -8,7 +8,12 @@ use rce_analysis::maintenance::restart_plan::plan_restart;
 use rce_output::status::{ClusterStatus, render_cluster_page, render_start_page, restart_plan};
 
 fn to_status(checked: &CheckedPoll) -> ClusterStatus<'_> {
-    ClusterStatus { name: "c", result: Some(&checked.0), now: checked.0.view.polled_at.into() }
+    ClusterStatus {
+        name: "c",
+        labels: &checked.0.labels,
+        result: Some(&checked.0),
+        now: checked.0.view.polled_at.into(),
+    }
 }
 
 /// Fails unless the page of the cluster contains these words.
@@ -77,7 +82,7 @@ fn last_key_of_a_migration_is_singular() {
 #[test]
 fn only_cluster_on_the_start_page_is_singular() {
     let checked = analyze(&Cluster::healthy(3, 1).unassign(0..=99));
-    let page = Page::read(&render_start_page(&[to_status(&checked)], false));
+    let page = Page::read(&render_start_page(&[to_status(&checked)], &Default::default(), false));
 
     let heading = &page.one("h1").text;
     assert!(heading.ends_with("1 of 1 cluster needs attention"), "{heading}");

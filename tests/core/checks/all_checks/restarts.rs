@@ -54,7 +54,12 @@ fn restart_repeatedly(name: &str, times: u64, down: u64, behave: Behaviour, seco
 }
 
 fn list_restarts(checked: &CheckedPoll) -> Vec<Json> {
-    let status = ClusterStatus { name: "c", result: Some(&checked.0), now: checked.0.view.polled_at.into() };
+    let status = ClusterStatus {
+        name: "c",
+        labels: &checked.0.labels,
+        result: Some(&checked.0),
+        now: checked.0.view.polled_at.into(),
+    };
     let events = api::render_events(&status);
     events["events"].as_array().unwrap().iter().filter(|it| it["kind"] == "node_restarted").cloned().collect()
 }

@@ -11,8 +11,11 @@ use crate::common::html_page::Page;
 fn pages_of_a_healthy_cluster_show_its_last_incident() {
     let mut shop = Shop::open();
     let read_pages = |status: ClusterStatus<'_>| {
-        [status::render_cluster_page(&status), status::render_start_page(&[status], false)]
-            .map(|html| Page::read(&html))
+        [
+            status::render_cluster_page(&status),
+            status::render_start_page(&[status], &Default::default(), false),
+        ]
+        .map(|html| Page::read(&html))
     };
 
     let during = shop.lose_cluster(12);

@@ -46,7 +46,7 @@ fn rise_is_on_the_page_in_json_and_in_the_record_and_changes_no_step() {
     assert_eq!(checked.shown_steps("node_slow"), steady.shown_steps("node_slow"));
 
     let now = Now { monotonic: checked.0.view.polled_at, wall_clock: checked.0.view.wall_clock };
-    let status = ClusterStatus { name: "c", result: Some(&checked.0), now };
+    let status = ClusterStatus { name: "c", labels: &checked.0.labels, result: Some(&checked.0), now };
     for text in [
         status::render_cluster_page(&status),
         status::render_incident_page(&status, &checked.0.incidents[0]),

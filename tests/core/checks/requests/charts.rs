@@ -17,7 +17,12 @@ use crate::common::scenario::CheckedPoll;
 use crate::common::simulated_cluster::Cluster;
 
 fn to_status(checked: &CheckedPoll) -> ClusterStatus<'_> {
-    ClusterStatus { name: "c", result: Some(&checked.0), now: checked.0.view.polled_at.into() }
+    ClusterStatus {
+        name: "c",
+        labels: &checked.0.labels,
+        result: Some(&checked.0),
+        now: checked.0.view.polled_at.into(),
+    }
 }
 
 fn read_shard(checked: &CheckedPoll, index: usize) -> Json {

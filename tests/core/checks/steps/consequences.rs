@@ -33,7 +33,12 @@ fn every_consequence_of_a_split_brain_points_to_it_in_every_form() {
 
         let findings = list_findings(&checked);
         let text = render_text([result].into_iter());
-        let status = ClusterStatus { name: "c", result: Some(result), now: result.view.polled_at.into() };
+        let status = ClusterStatus {
+            name: "c",
+            labels: &result.labels,
+            result: Some(result),
+            now: result.view.polled_at.into(),
+        };
         let page = render_cluster_page(&status);
 
         assert!(!checked.findings("replicas_missing").is_empty(), "{state}");

@@ -15,7 +15,12 @@ use rce_output::status::check_report::{TextOptions, render_text};
 use rce_output::status::{ClusterStatus, render_cluster_page, render_start_page};
 
 fn status(checked: &CheckedPoll) -> ClusterStatus<'_> {
-    ClusterStatus { name: "c", result: Some(&checked.0), now: checked.0.view.polled_at.into() }
+    ClusterStatus {
+        name: "c",
+        labels: &checked.0.labels,
+        result: Some(&checked.0),
+        now: checked.0.view.polled_at.into(),
+    }
 }
 
 fn page(checked: &CheckedPoll) -> Page {
@@ -49,7 +54,7 @@ fn assert_same_everywhere(checked: &CheckedPoll, sentence: &str, command: &str) 
     let copied = page(checked).all("button").next().unwrap().attribute("data-copy").to_owned();
     assert!(copied.contains(command));
 
-    let start_page = Page::read(&render_start_page(&[status(checked)], false));
+    let start_page = Page::read(&render_start_page(&[status(checked)], &Default::default(), false));
     assert!(start_page.one("main").text.contains(sentence));
 
     let report = render_text([&checked.0].into_iter());
