@@ -5,7 +5,6 @@
 //! the commands that change something are part of the answers.
 
 pub mod named_nodes;
-pub mod node_selection;
 pub mod ok_to_stop;
 pub mod restart_plan;
 mod shards;

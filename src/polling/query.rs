@@ -43,5 +43,3 @@ pub(crate) use probe::{Probe, ProbeResult};
 pub use reply_reader::ByteStream;
 pub(crate) use shared_connection::SharedConnection;
 pub use tls::TlsClient;
-
-pub use crate::schedule::QueryOptions;

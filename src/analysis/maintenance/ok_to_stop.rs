@@ -10,7 +10,6 @@ mod cluster_state;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::node_selection::{NodeNames, Selection, select_nodes};
 use super::shards::{ShardRoles, Shards};
 use crate::poll_result::PollResult;
 use rce_cluster::model::cluster_view::Member;
@@ -21,6 +20,7 @@ use rce_diagnosis::advice::Causes;
 use rce_diagnosis::checks::Context;
 use rce_diagnosis::checks::addresses::{OWN_ADDRESS_DIFFERS, describe_own_address};
 use rce_diagnosis::checks::settings::{find_handover_risks, find_long_sync_delay};
+use rce_diagnosis::operations::node_selection::{NodeNames, Selection, select_nodes};
 
 /// The answer in one word.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

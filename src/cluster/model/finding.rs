@@ -22,7 +22,6 @@ use super::impact::Impact;
 use super::slots::SlotSet;
 use super::time::MonotonicTime;
 
-pub use super::formats::{format_bytes, format_seconds};
 pub use super::severity::Severity;
 pub use change::{CHANGED_AT_SAME_TIME, Change, ChangeUnit};
 pub use evidence::EvidenceValue;

@@ -2,9 +2,8 @@
 
 use std::fmt;
 
+use super::formats::format_percent;
 use super::slots::SlotSet;
-
-pub use super::formats::format_percent;
 
 /// Commands per second that each replica sends to its primary (`REPLCONF ACK`), which counts them as processed.
 pub const COMMANDS_OF_REPLICA: f64 = 1.0;

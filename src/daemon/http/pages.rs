@@ -14,13 +14,13 @@ use super::body::{Body, make_body};
 use super::content_negotiation::{accepts_gzip, prefers_html, prefers_text};
 use super::shared_body::{SharedBody, Wanted};
 use super::{AppState, ServedCluster};
-use rce_analysis::maintenance::node_selection::NodeNames;
 use rce_analysis::maintenance::ok_to_stop::{self, Answer};
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::cluster_labels::ClusterLabels;
 use rce_cluster::model::time::Now;
 use rce_diagnosis::advice::write_procedures;
 use rce_diagnosis::checks::CHECKS;
+use rce_diagnosis::operations::node_selection::NodeNames;
 use rce_output::status::{self, ClusterFilter, ClusterStatus, stop_answer};
 use rce_polling::system_clock;
 

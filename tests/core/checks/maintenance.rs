@@ -6,11 +6,11 @@ use std::time::Duration;
 use crate::common::fake_cluster::Served;
 use crate::common::scenario::{analyze, analyze_second, evidence};
 use crate::common::simulated_cluster::{Cluster, Link, Server};
-use rce_analysis::maintenance::node_selection::{NodeNames, Selection, select_nodes};
 use rce_analysis::maintenance::ok_to_stop::{self, Answer, StopAnswer, StopSimulation};
 use rce_analysis::maintenance::restart_plan::{plan_restart, plan_restart_below};
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::cluster_nodes::FailureFlag;
+use rce_diagnosis::operations::node_selection::{NodeNames, Selection, select_nodes};
 use rce_output::status::{restart_plan, stop_answer};
 
 fn healthy() -> Cluster {

@@ -5,12 +5,12 @@ use std::collections::BTreeMap;
 use proptest::collection::{btree_set, vec};
 use proptest::prelude::*;
 use proptest::sample::select;
-use rce_analysis::maintenance::node_selection::{NodeNames, select_nodes};
 use rce_analysis::maintenance::ok_to_stop::{Answer, StopAnswer, StopSimulation};
 use rce_analysis::maintenance::restart_plan::{RestartPlan, RestartStep, plan_restart};
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::address::AddressTranslator;
 use rce_cluster::model::cluster_nodes::FailureFlag;
+use rce_diagnosis::operations::node_selection::{NodeNames, select_nodes};
 
 use super::config;
 use crate::common::analyzed_replies::analyze_replies;
