@@ -169,7 +169,7 @@ mod tests {
         assert!(CHECKS.is_sorted_by_key(|check| check.severity));
 
         for check in CHECKS {
-            for code in check.explains.iter().chain(check.alerting.inhibits) {
+            for code in check.explains {
                 assert!(CHECKS.iter().any(|other| other.code == *code), "{} explains {code}", check.code);
                 assert_ne!(*code, check.code);
             }

@@ -188,8 +188,6 @@ fn format_inhibit_rules() -> String {
         let (pages, others): (Vec<_>, Vec<_>) = explained.partition(|other| other.severity == Severity::P1);
         text += &inhibit_rules(check, "priority=\"P1\"", &pages, "");
         text += &inhibit_rules(check, NO_TICKET, &others, NO_PAGE);
-        let older = Vec::from_iter(check.alerting.inhibits.iter().filter_map(|code| find_check(code)));
-        text += &inhibit_rule(check, NO_TICKET, &older, NO_PAGE, SAME_SHARD);
     }
     (text + EXPORTER_INHIBIT_RULES).replace("ENVIRONMENT", ENVIRONMENT)
 }

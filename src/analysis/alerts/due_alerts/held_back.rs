@@ -87,16 +87,14 @@ fn find_ended_cause(
     (!is_present).then_some(code)
 }
 
-/// Looks up the check that a finding names as its cause. Returns `None` if that check must not hold back the finding's alert: if it is
-/// less urgent than `severity`, or if it is so new that the alert rules of an older release would send nothing for it.
+/// Looks up the check that a finding names as its cause. Returns `None` if that check is less urgent than `severity`, because it must
+/// not hold back the finding's alert then.
 ///
 /// The exporter handles named causes itself, because Alertmanager cannot inhibit by a cause that only some findings of a check have.
 fn find_named_cause(checks: &AlertsByCheck, code: &str, severity: Severity) -> Option<&'static Check> {
     let cause = find_check(code)?;
     let is_as_urgent = checks.get(cause.code)?.severity? <= severity;
-    let is_in_older_rules = cause.alerting.inhibits.is_empty();
-
-    (is_as_urgent && is_in_older_rules).then_some(cause)
+    is_as_urgent.then_some(cause)
 }
 
 /// Whether an alert of `cause` still explains a problem, or is itself held back because another alert reports it.

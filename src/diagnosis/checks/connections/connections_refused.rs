@@ -31,7 +31,6 @@ pub(in crate::checks) static CHECK: Check = check! {
     evaluate: evaluate,
     causes.is_about_own_node: true,
     explains: &["node_unreachable"],
-    alerting.inhibits: &["clients_near_limit", "cert_expiring"],
     limits: &["monitoring_connections_per_second"],
     metrics: &["node_connect_up"],
     uncounted_harm: UncountedHarm::AtRisk,

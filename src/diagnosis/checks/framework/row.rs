@@ -107,10 +107,6 @@ pub struct AlertRules {
     /// Whether the check reports shards without a live node. Exporters can name such a shard differently, so the alert rule renames
     /// the shard by `rediscluster_shard_alias_timestamp_seconds`.
     pub follows_shard_alias: bool,
-    /// The older checks whose alerts this check inhibits in Alertmanager, within the same shard. Unlike with `explains`, the exporter
-    /// itself holds back no alert, because users may still run older alert rules that lack this check. The check's own alert does not last
-    /// longer either.
-    pub inhibits: &'static [&'static str],
     /// How long the check must be clear before its alert ends. It is set for checks whose values fluctuate around their limit, and
     /// for checks that cannot evaluate a node while it saves its dataset.
     pub min_clear_time: Duration,
@@ -127,7 +123,6 @@ impl AlertRules {
         shares_page_with: None,
         escalates: None,
         follows_shard_alias: false,
-        inhibits: &[],
         min_clear_time: Duration::ZERO,
         needs_all_exporters: false,
         reports_planned_work: false,
@@ -290,7 +285,7 @@ impl Check {
 
     /// Whether Alertmanager has a rule by which alerts of this check inhibit those of `target`.
     pub fn can_inhibit(&self, target: &Self) -> bool {
-        self.explains.contains(&target.code) || self.alerting.inhibits.contains(&target.code)
+        self.explains.contains(&target.code)
     }
 
     /// Whether this check explains findings of `effect` in every shard. All other causes explain only findings in their own

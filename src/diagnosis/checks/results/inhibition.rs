@@ -53,8 +53,7 @@ impl AlertLabels<'_> {
             return false;
         }
 
-        let is_newer_check = self.check.alerting.inhibits.contains(&target.check.code);
-        if is_newer_check || compares_nodes(self.check, target.check) {
+        if compares_nodes(self.check, target.check) {
             return self.has_same_subject(target);
         }
         self.check.explains_finding(self.shard, target.check, target.shard)

@@ -7,7 +7,6 @@ use rce_cluster::model::errors::{ErrorCause, QueryError};
 use rce_cluster::model::node_snapshot::new_connections::ConnectionProbe;
 use rce_cluster::model::time::WallTime;
 use rce_diagnosis::checks::CheckSettings;
-use rce_output::generators::alertmanager_example;
 
 use crate::common::scenario::{Analyzer, CheckedPoll, analyze, commands, evidence};
 use crate::common::simulated_cluster::{Cluster, START};
@@ -180,21 +179,21 @@ fn full_primary_that_rejects_applications_pages_once() {
         assert_eq!(checked.shown_steps(consequence), ["See connections_refused"]);
     }
 
-    // All three alerts are due, and Alertmanager inhibits the last two. The rules of 0.3.0 have no alert for the first.
+    // The exporter holds back the alert about the limit, and Alertmanager inhibits `node_unreachable`.
     let later = probed.poll(70, 0, 100);
-    assert_eq!(due(&later), [CHECK, "node_unreachable", "clients_near_limit"]);
+    assert_eq!(due(&later), [CHECK, "node_unreachable"]);
     assert_eq!(evidence(later.finding(CHECK), "rejected"), "20.0/s", "without the exporter's own");
 
     probed.change(|cluster| cluster.silent("m1", full().0));
     let disconnected = probed.poll(50, 0, 0);
-    assert_eq!(due(&disconnected), [CHECK, "node_unreachable", "clients_near_limit"]);
+    assert_eq!(due(&disconnected), [CHECK, "node_unreachable"]);
     assert_eq!(disconnected.finding(CHECK).situation, "limit_reached");
 }
 
 #[test]
-fn alert_about_the_limit_ends_with_the_page_and_does_not_delay_it() {
+fn alert_about_the_limit_does_not_follow_the_page_and_does_not_delay_its_end() {
     let mut probed = at_limit("m1");
-    assert_eq!(probed.poll(70, 0, 100).is_due("clients_near_limit"), Some(true));
+    assert_eq!(probed.poll(70, 0, 100).is_due(CHECK), Some(true));
 
     probed.change(|cluster| cluster.info("m1", "connected_clients", "1"));
     probed.failure = None;
@@ -206,7 +205,7 @@ fn alert_about_the_limit_ends_with_the_page_and_does_not_delay_it() {
 }
 
 #[test]
-fn alerts_about_an_expired_certificate_become_due_during_the_page() {
+fn alerts_about_an_expired_certificate_are_held_back_during_the_page() {
     let mut probed = Probed::new(&["m1"]);
     probed.failure = Some(expired());
     probed.certificate_end = Some(WallTime(START.0));
@@ -217,22 +216,7 @@ fn alerts_about_an_expired_certificate_become_due_during_the_page() {
         probed.poll(1, 0, 0);
     }
 
-    assert_eq!(due(&probed.poll(1, 0, 0)), [CHECK, "node_unreachable", "full_within_hours", "cert_expiring"]);
-}
-
-#[test]
-fn page_inhibits_the_alerts_about_limit_and_certificate_only_in_its_shard() {
-    let config: serde_json::Value = serde_saphyr::from_str(&alertmanager_example()).unwrap();
-    let rules = config["inhibit_rules"].as_array().unwrap().iter();
-    let rules = Vec::from_iter(
-        rules.filter(|rule| rule["source_matchers"].to_string().contains("ConnectionsRefused")),
-    );
-
-    for alert in ["RedisClusterClientsNearLimit", "RedisClusterCertExpiring"] {
-        let matching = rules.iter().filter(|rule| rule["target_matchers"].to_string().contains(alert));
-        let equal = Vec::from_iter(matching.map(|rule| rule["equal"].to_string()));
-        assert_eq!(equal, [r#"["redis_cluster","redis_shard","redis_environment","cluster"]"#], "{alert}");
-    }
+    assert_eq!(due(&probed.poll(1, 0, 0)), [CHECK, "node_unreachable"]);
 }
 
 #[test]

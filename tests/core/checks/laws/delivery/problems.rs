@@ -41,7 +41,8 @@ const ABOUT_A_SHARD: [&str; 9] = [
 const OPEN_AFTER_END: (&str, u64) = ("resync_loop", 900);
 
 /// Causes that some findings name themselves, each after the check of such a finding.
-const NAMED_CAUSES: [(&str, &str); 5] = [
+const NAMED_CAUSES: [(&str, &str); 6] = [
+    ("clients_near_limit", "connections_refused"),
     ("node_unreachable", "slots_uncovered"),
     ("node_unreachable", "replication_lag"),
     ("failover_not_ready", "replication_lag"),
@@ -109,9 +110,8 @@ impl Problem {
             return false;
         }
 
-        let is_listed = symptom.named_cause == Some(self.check.code)
-            || self.check.alerting.inhibits.contains(&symptom.check.code);
-        (is_listed && self.shard == symptom.shard)
+        let is_named = symptom.named_cause == Some(self.check.code);
+        (is_named && self.shard == symptom.shard)
             || self.check.explains_finding(&self.shard, symptom.check, &symptom.shard)
     }
 
@@ -148,7 +148,7 @@ fn list_family(root: &'static Check) -> Vec<&'static str> {
     while let Some(&cause) = family.get(next) {
         let check = find_check(cause);
         let named = NAMED_CAUSES.iter().filter(|(_, named)| *named == cause).map(|(symptom, _)| symptom);
-        for symptom in check.explains.iter().chain(check.alerting.inhibits).chain(named) {
+        for symptom in check.explains.iter().chain(named) {
             if !family.contains(symptom) {
                 family.push(symptom);
             }
