@@ -337,17 +337,12 @@ async fn write_capture(config: &Config, capture: &Capture) -> anyhow::Result<Exi
 /// The environment variables that begin with `prefix`, and the directories that systemd provides. Values that are not UTF-8
 /// are left out.
 fn environment(prefix: &str) -> BTreeMap<String, String> {
-    let mut variables: BTreeMap<_, _> = std::env::vars_os()
+    std::env::vars_os()
         .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
         .filter(|(name, _)| {
             name.starts_with(prefix) || ["CREDENTIALS_DIRECTORY", "STATE_DIRECTORY"].contains(&name.as_str())
         })
-        .collect();
-    // The chart sets this name for an image of unknown age. Versions before 0.6.0 ignore it, but refuse the name with the prefix.
-    if let Some(words) = std::env::var_os("CHART_OPERATOR_EXPORTER").and_then(|it| it.into_string().ok()) {
-        variables.entry(format!("{prefix}DEFAULTS__OPERATOR__EXPORTER")).or_insert(words);
-    }
-    variables
+        .collect()
 }
 
 /// The password that `redis-cli` or `valkey-cli` would use.

@@ -260,7 +260,7 @@ fn released_procedures_and_actions_stay() {
         Promote without an election,Hand over,Take the keys back from a replica,Restore keys,Close an open slot,Give up a shard,\
         Actions on a host";
     const ACTIONS: &str = "configure copy_data_directory copy_rdb_file end_child_process find_volume inspect keep_stopped reconnect \
-        repair_disk restart resume resume_or_start save_on_host start start_if_aof start_empty start_temporary_server \
+        repair_disk restart resume resume_or_start save_on_host start start_empty start_temporary_server \
         start_with_old_volume";
 
     let headings = HEADINGS.split(',').map(|heading| format!("\n## {heading}\n"));

@@ -91,10 +91,6 @@ class Call:
         lost_ids = [node.id[:8] for node in self.testbed.without_volume]
         return not self.testbed.gone.isdisjoint(self.nodes) or any(id in word for id in lost_ids for word in self.list_targets())
 
-    def sets_back(self) -> bool:
-        usual = map(list, self.testbed.usual[self.testbed.nodes[0]].items())
-        return self.operation == "release" or (self.operation == "set" and self.arguments[:2] in usual)
-
     def is_refusal_right(self) -> bool:
         """Whether `repair` had to refuse for a reason that no list can know in advance. That is so only in these cases:
 

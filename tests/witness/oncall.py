@@ -39,7 +39,6 @@ ACTIONS = {
     "resume_or_start": "start",
     "save_on_host": "save_on_host",
     "start": "start",
-    "start_if_aof": "start_if_aof",
     "start_temporary_server": "read",  # the commands of the step start it
     "start_with_old_volume": "miss_volume",
 }
@@ -75,7 +74,6 @@ class Operator:
         self.new_server: Node | None = None
         self.steps = self.commands = 0
         self.obstacle = ""  # what the present list has asked for that nobody can do
-        self.only_sets_back = False
         self.not_promoted: set[Node] = set()  # replicas whose primary has the newer copy
         self.has_declined_restore = False
 
@@ -152,10 +150,9 @@ class Operator:
         )
         self.undecided_restores.update(list_undecided_restores(finding))
 
-        has_ended = self.only_sets_back = False
+        has_ended = False
         for step in self.add_wanted_restores(finding):
-            sets_back = self.only_sets_back and any(self.terminal.read(line).sets_back() for line in step["commands"])
-            if has_ended or (self.only_sets_back and not sets_back):
+            if has_ended:
                 self.note(f"  (not reached) {step['text']}")
             else:
                 has_ended = not self.take(step)
@@ -342,7 +339,6 @@ class Operator:
     def follow_other(self, check: str) -> None:
         if finding := self.choose(check):
             self.follow(finding)
-            self.only_sets_back = False
 
     def stop(self, names: str) -> None:
         for node in self.testbed.named(names):
@@ -365,11 +361,6 @@ class Operator:
         for node in (nodes := self.within_reach(names)):
             self.testbed.resume(node)
         time.sleep(3 * bool(nodes))
-
-    def start_if_aof(self, names: str) -> None:
-        if any((node.dir / "appendonlydir").exists() for node in self.within_reach(names)):
-            self.start(names)
-            self.only_sets_back = True
 
     def miss_volume(self, _: str) -> None:
         """No fault keeps an old volume anywhere."""

@@ -84,12 +84,6 @@ pub static ACTION_KINDS: &[ActionKind] = &[
             not exist, scale its StatefulSet up again",
     },
     ActionKind {
-        name: "start_if_aof",
-        meaning: "Only versions up to 0.8.0 have such steps. If the server writes an AOF, start it, and follow no later \
-            step except those that set a setting back.",
-        in_kubernetes: "the manifest shows `appendonly`",
-    },
-    ActionKind {
         name: "start_empty",
         meaning: "Move the data directory of a stopped server away, and start the server without it.",
         in_kubernetes: "mount each of its volume claims in another pod, and move the files into a new directory there. Then \

@@ -73,8 +73,8 @@ const PLANNED_EXPRESSION: &str = r#"# First without planned work, then with it: 
             "planned", "true", "check", ".*")"#;
 
 /// The expression of an alert on which all exporters must agree.
-const UNREACHABLE_EXPRESSION: &str = r#"# Not while another exporter reaches the cluster. Those before 0.3 report that only as rediscluster_up. A series that has
-        # ended because its labels have changed does not count, and neither does one that has ended before the cluster was last reached.
+const UNREACHABLE_EXPRESSION: &str = r#"# Not while another exporter reaches the cluster. A series that has ended because its labels have changed does not count,
+        # and neither does one that has ended before the cluster was last reached.
         # The label together needs all exporters that have the gauge.
         expr: |
           max by (CLUSTER_LABELS,check,priority,severity) (
@@ -88,8 +88,7 @@ const UNREACHABLE_EXPRESSION: &str = r#"# Not while another exporter reaches the
           unless on (redis_cluster) (
             max without (redis_owner, redis_environment, priority, severity) (last_over_time(SERIES[2m])) == 0
             or last_over_time(min by (redis_cluster) (max by (redis_cluster, job, instance) (SERIES))[10m:15s]) == 0
-              unless on (redis_cluster) SERIES == 1
-            or last_over_time(rediscluster_up[2m]) == 1 and on (instance) last_over_time(rediscluster_exporter_build_info{version=~"0[.][12][.].*"}[2m]))"#;
+              unless on (redis_cluster) SERIES == 1)"#;
 
 /// How long an alert keeps firing while no exporter reports a decision. Ten minutes allow five for a restart of the exporter, and five
 /// for the hold of the check, which starts again after a restart.

@@ -29,7 +29,7 @@ const READ_BY_RULES: &[&str] = &[
     "rediscluster_unreachable_together",
     "rediscluster_up",
     "rediscluster_view_rank",
-    // The rules of 0.2.0 fire on this metric.
+    // Only rules that users write read this metric.
     "rediscluster_check_firing",
     // No rule reads the following metrics. They are in this set so that the dashboards show the verdict and the problems as early as
     // the alerts do.

@@ -13,8 +13,8 @@ use super::{alerts, installed_program, run};
 /// Length of all timelines.
 const MINUTES: usize = 18;
 
-/// Name, checks, and rows of `SOURCE[/SHARD] TIMELINE`. The source is `alert`, the exporter `a` or `b` with its
-/// `rediscluster_alert`, or a version of an exporter with its `rediscluster_up`. The source `planned` is the alert with that label,
+/// Name, checks, and rows of `SOURCE[/SHARD] TIMELINE`. The source is `alert`, or the exporter `a` or `b` with its
+/// `rediscluster_alert`. The source `planned` is the alert with that label,
 /// and `old` is an exporter without `rediscluster_alert_planned`. `finding` and `up` are these metrics of `b`, `memory` is its
 /// finding of `memory_exhaustion`, and `related` is the alert with the label `related_check`. `alias` is the metric by which `a`
 /// tells that others call this shard `x`.
@@ -149,10 +149,6 @@ const CASES: &[Case] = &[
     ("a hold that runs or an unknown result starts no alert", ORDINARY, &[
         "a       0---0-",
         "alert   ."]),
-    ("a pair of an old and a new exporter", ORDINARY, &[
-        "0.2.0   1",
-        "a/s     -110",
-        "alert/s .FF."]),
     ("a long hold is counted again after a restart", &["fragmentation_high"], &[
         "a/s     1---------------10",
         "alert/s FFFFFFFFFFFFFFFFF."]),
@@ -192,13 +188,9 @@ const CASES: &[Case] = &[
         "a       111111110",
         "b       00!0-",
         "alert   .....?FF."]),
-    ("a new exporter is cut off, and an old one later", UNREACHABLE, &[
-        "a       1111110",
-        "0.2.0   11!1001",
-        "alert   ....FF."]),
     ("an exporter that has stopped polling does not hold back the page", UNREACHABLE, &[
         "a       0-110",
-        "0.3.0   1",
+        "up      1",
         "alert   ..FF."]),
     ("all exporters lose the cluster and restart", UNREACHABLE, &[
         "a       0-1---10",
@@ -268,10 +260,7 @@ impl PromtoolTest {
             )],
             "up" => vec![format!("rediscluster_up{{{of_b}}}")],
             "a" | "b" | "old" => vec![format!("rediscluster_alert{{{instance},{place}}}")],
-            version => vec![
-                format!("rediscluster_up{{{instance},redis_cluster={cluster:?}}}"),
-                format!("rediscluster_exporter_build_info{{{instance},version={version:?}}}"),
-            ],
+            _ => panic!("unknown source {source}"),
         };
 
         let values = format_samples(timeline.trim(), per_minute);

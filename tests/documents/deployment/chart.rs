@@ -119,7 +119,7 @@ fn every_example_renders_to_valid_objects() {
 const PREFIX_VARIABLE: &str = "REDIS_CLUSTER_EXPORTER_DEFAULTS__OPERATOR__EXPORTER";
 
 #[test]
-fn chart_sets_the_prefix_of_printed_commands_unless_the_values_have_one_or_the_image_is_old() {
+fn chart_sets_the_prefix_of_printed_commands_unless_the_values_have_one() {
     let Some(helm) = helm() else { return };
 
     let find_prefix = |value: &str| {
@@ -132,12 +132,9 @@ fn chart_sets_the_prefix_of_printed_commands_unless_the_values_have_one_or_the_i
         })
     };
 
-    assert_eq!(find_prefix("image.tag=0.10.1").unwrap(), "deployment/redis-cluster-exporter --");
+    assert_eq!(find_prefix("image.tag=stable").unwrap(), "deployment/redis-cluster-exporter --");
     assert!(find_prefix("shardCount=3").unwrap().starts_with("statefulset/redis-cluster-exporter"));
     assert_eq!(find_prefix("config.defaults.operator.exporter=own"), None);
-    assert_eq!(find_prefix("image.tag=0.5.0"), None);
-    assert_eq!(find_prefix("image.tag=stable"), None);
-    assert!(render(&helm, CHART, &["--set", "image.tag=stable"]).contains("name: CHART_OPERATOR_EXPORTER"));
 }
 
 #[test]

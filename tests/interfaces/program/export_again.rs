@@ -25,20 +25,27 @@ fn read_all(directory: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
     files
 }
 
-fn copy(from: &str, directory: &Path, name: &str) {
-    fs::create_dir_all(directory.join(name).parent().unwrap()).unwrap();
-    fs::copy(Path::new(env!("CARGO_MANIFEST_DIR")).join(from), directory.join(name)).unwrap();
-}
-
 fn read(directory: &Path, name: &str) -> String {
     fs::read_to_string(directory.join(name)).expect(name)
 }
 
+/// Writes the rules of an earlier export, and a record that has only their hash.
+fn export_earlier_rules(directory: &Path) {
+    const TEXT: &str = "earlier\n";
+    const HASH: &str = "1153aedfe51b31ee4886151d45aff3b7";
+    let options = serde_json::json!({ "labels": {}, "node_labels": [], "receivers": { "choices": [] } });
+    let record = serde_json::json!({ "version": 1, "options": options, "hashes": { RULES: HASH } });
+
+    fs::create_dir(directory.join("rules")).unwrap();
+    fs::write(directory.join(RULES), TEXT).unwrap();
+    fs::write(directory.join(".export.json"), record.to_string()).unwrap();
+}
+
 #[test]
-fn renews_the_files_of_a_release_and_keeps_edited_ones() {
+fn renews_the_files_of_an_earlier_export_and_keeps_edited_ones() {
     let dir = tempdir().unwrap();
     let dir = dir.path();
-    copy("tests/released/0.3.0/health.rules.yml", dir, RULES);
+    export_earlier_rules(dir);
     for name in ["alertmanager.yml", "config.yaml"] {
         fs::write(dir.join(name), "mine").unwrap();
     }
@@ -161,7 +168,7 @@ fn deleted_files_get_the_options_of_the_configuration() {
 fn stored_record_is_read_and_a_newer_one_refused() {
     let dir = tempdir().unwrap();
     let dir = dir.path();
-    copy("tests/released/export-1.json", dir, ".export.json");
+    fs::write(dir.join(".export.json"), include_str!("../../released/export-1.json")).unwrap();
     // The record has the hash of this text.
     fs::write(dir.join("acl.txt"), "earlier\n").unwrap();
 
@@ -186,7 +193,7 @@ fn stored_record_is_read_and_a_newer_one_refused() {
 #[test]
 fn failed_write_leaves_every_file_as_it_was() {
     let dir = tempdir().unwrap();
-    copy("tests/released/0.3.0/health.rules.yml", dir.path(), RULES);
+    export_earlier_rules(dir.path());
     let before = read_all(dir.path());
 
     // The largest files do not fit, as on a full disk.

@@ -38,7 +38,7 @@ fn create_shell(operator: &Operator, line: &str) -> Command {
         .env_remove("REDISCLI_AUTH");
 
     command.env("REDIS_CLUSTER_EXPORTER_CONFIG__FILE", "config.yaml").env("PASSWORD", PASSWORD);
-    command.env("CHART_OPERATOR_EXPORTER", "kubectl exec -it pod --");
+    command.env("REDIS_CLUSTER_EXPORTER_DEFAULTS__OPERATOR__EXPORTER", "kubectl exec -it pod --");
     command
 }
 

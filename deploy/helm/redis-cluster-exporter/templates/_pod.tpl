@@ -53,9 +53,7 @@ spec:
       {{- if or $prefix .Values.extraEnv (gt (int .Values.shardCount) 1) }}
       env:
         {{- with $prefix }}
-        {{- /* Versions before 0.6.0 do not start with the first name, and only those from 0.7.0 on read the second. */}}
-        {{- $hasKey := regexMatch "^($|v?0\\.([6-9]|[1-9][0-9]))" (toString ($.Values.image.tag | default "")) }}
-        - name: {{ ternary "REDIS_CLUSTER_EXPORTER_DEFAULTS__OPERATOR__EXPORTER" "CHART_OPERATOR_EXPORTER" $hasKey }}
+        - name: REDIS_CLUSTER_EXPORTER_DEFAULTS__OPERATOR__EXPORTER
           value: {{ quote . }}
         {{- end }}
         {{- if gt (int .Values.shardCount) 1 }}

@@ -21,10 +21,6 @@ const VERSION: u32 = 1;
 /// Largest file that is compared, in bytes. `export` has written no larger file.
 const MAX_SIZE: u64 = 16 << 20;
 
-/// The hashes and names of the files that early versions exported. These versions wrote no record, so this list shows that a file is
-/// unedited.
-const RELEASED_HASHES: &str = include_str!("released_hashes.txt");
-
 /// What the last `export` into a directory has done.
 #[derive(Default, Serialize, Deserialize)]
 pub(super) struct ExportRecord {
@@ -73,11 +69,6 @@ impl ExportRecord {
         })
     }
 
-    fn was_written(&self, name: &str, hash: &str) -> bool {
-        self.hashes.get(name).is_some_and(|known| known == hash)
-            || RELEASED_HASHES.lines().any(|line| line.split_once(' ') == Some((hash, name)))
-    }
-
     /// Writes the files and a new record. If the disk is full, every file stays as it was.
     pub(super) fn write_files<'a>(
         &self,
@@ -95,7 +86,7 @@ impl ExportRecord {
             match read_file(&path)?.map(|bytes| hash_content(&bytes)) {
                 None => writes.push((path, text.as_str())),
                 Some(found) if found == hash => {}
-                Some(found) if may_replace && self.was_written(name, &found) => {
+                Some(found) if may_replace && self.hashes.get(name) == Some(&found) => {
                     changes.renewed.push(name);
                     writes.push((path, text));
                 }
