@@ -1,4 +1,4 @@
-//! Tests that the program keeps everything that `tests/released/` records of the released versions.
+//! Tests that the program keeps what `tests/released/` records of the released versions.
 #![allow(
     clippy::disallowed_methods,
     clippy::expect_used,

@@ -1,4 +1,4 @@
-//! `/metrics?series=rules` has the metrics that alert rules read, and three for the dashboards.
+//! `/metrics?series=rules` has the metrics that alert rules read, one for rules of users, and three for the dashboards.
 //!
 //! The recording rules in `alerts/migration` need both sets: they record for dashboards.
 
@@ -24,16 +24,10 @@ fn find_metrics(text: &str) -> BTreeSet<String> {
 fn find_metrics_of_rules(path: &str) -> BTreeSet<String> {
     let file: Value = serde_saphyr::from_str(&read(path)).unwrap();
     let groups = file.get("spec").unwrap_or(&file)["groups"].as_array().unwrap();
-    // The annotations of 0.2.0 quote values of 40 more metrics. Its alerts fire without them.
-    let reads_annotations = !path.starts_with("tests/released/0.2.0/");
 
     let mut metrics = BTreeSet::new();
     for rule in groups.iter().flat_map(|group| group["rules"].as_array().unwrap()) {
         metrics.extend(find_metrics(rule["expr"].as_str().unwrap()));
-        if !reads_annotations {
-            continue;
-        }
-
         for key in ["labels", "annotations"] {
             for template in rule[key].as_object().into_iter().flat_map(|templates| templates.values()) {
                 metrics.extend(find_metrics(template.as_str().unwrap()));
@@ -45,7 +39,7 @@ fn find_metrics_of_rules(path: &str) -> BTreeSet<String> {
     metrics
 }
 
-/// The alert rules of this version and of all released ones. The chart and the mixin take theirs from `prometheusrule.json`.
+/// The alert rules of this version and of the previous one. The chart and the mixin take theirs from `prometheusrule.json`.
 fn list_rule_files() -> Vec<String> {
     let mut paths = [files("alerts"), files("tests/released")].concat();
     paths.retain(|path| path.ends_with(".rules.yml") || path.ends_with("/prometheusrule.json"));
@@ -70,7 +64,7 @@ fn set_has_every_metric_that_a_rule_reads() {
 }
 
 #[test]
-fn set_adds_only_the_verdict_and_the_problems() {
+fn set_adds_only_the_checks_the_verdict_and_the_problems() {
     let read_by_rules: BTreeSet<_> =
         list_rule_files().iter().flat_map(|path| find_metrics_of_rules(path)).collect();
 
@@ -80,6 +74,7 @@ fn set_adds_only_the_verdict_and_the_problems() {
     assert_eq!(
         Vec::from_iter(unread),
         [
+            "rediscluster_check_firing",
             "rediscluster_node_finding_start_timestamp_seconds",
             "rediscluster_problem_start_timestamp_seconds",
             "rediscluster_verdict"

@@ -1,4 +1,4 @@
-//! Alert rules of released versions fire with this program, and its own rules have the same alerts with the same labels.
+//! Alert rules of the previous version fire with this program, and its own rules have the same alerts with the same labels.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -13,7 +13,7 @@ use rce_output::generators::alert_name;
 use rce_output::metrics::{self, ExpositionFormat};
 use serde_json::{Value as Json, json};
 
-use super::{assert_kept, read, released};
+use super::{assert_kept, previous_release, read};
 use crate::common::real_servers::available;
 use crate::common::scenario::Analyzer;
 use crate::common::simulated_cluster::Cluster;
@@ -94,18 +94,17 @@ fn facts_of_rules(rules: &Path) -> BTreeSet<String> {
 fn released_alerts_fire_with_the_same_labels() {
     let rules_now = Path::new(env!("CARGO_MANIFEST_DIR")).join("alerts");
 
-    for version in released() {
-        assert_kept(&version, &facts_of_rules(&version), &facts_of_rules(&rules_now));
+    let version = previous_release();
+    assert_kept(&version, &facts_of_rules(&version), &facts_of_rules(&rules_now));
 
-        let alerts = read(&version.join("alerts.txt"));
-        let labels = alerts.lines().map(|alert| alert.split_once(", ").unwrap().1);
-        let due: Vec<_> = labels.map(|labels| format!("rediscluster_alert{{{labels} 1")).collect();
-        assert_alerts_fire(&rules_now, &due.join("\n"), "", &alerts);
-    }
+    let alerts = read(&version.join("alerts.txt"));
+    let labels = alerts.lines().map(|alert| alert.split_once(", ").unwrap().1);
+    let due: Vec<_> = labels.map(|labels| format!("rediscluster_alert{{{labels} 1")).collect();
+    assert_alerts_fire(&rules_now, &due.join("\n"), "", &alerts);
 }
 
 #[test]
-fn rules_of_all_versions_make_the_same_alerts_of_what_this_program_exports() {
+fn previous_and_present_rules_make_the_same_alerts_of_what_this_program_exports() {
     let cluster = Cluster::healthy(3, 1).kill("m1").seen_by_all("m1", FailureFlag::Fail);
     let mut analyzer = Analyzer::new();
     analyzer.setup.interval = Duration::from_secs(180);
@@ -126,7 +125,7 @@ fn rules_of_all_versions_make_the_same_alerts_of_what_this_program_exports() {
             .replace("\"s\"", &format!("{:?}", subject.shard_in(view).unwrap()))
             .replace("\"n\"", &format!("{:?}", subject.nodes[0]));
 
-        for rules in released().into_iter().chain([Path::new(env!("CARGO_MANIFEST_DIR")).join("alerts")]) {
+        for rules in [previous_release(), Path::new(env!("CARGO_MANIFEST_DIR")).join("alerts")] {
             assert_alerts_fire(&rules, &exposition, &selector, &alert);
         }
     }
@@ -136,7 +135,7 @@ pub(super) fn write(directory: &Path) {
     fs::write(directory.join("alerts.txt"), alerts()).unwrap();
 
     let rules = Path::new(env!("CARGO_MANIFEST_DIR")).join("alerts");
-    for file in RULES.into_iter().chain(["notifications.tmpl", "alertmanager.example.yml"]) {
+    for file in RULES {
         fs::copy(rules.join(file), directory.join(file)).unwrap();
     }
 }

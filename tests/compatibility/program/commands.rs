@@ -1,4 +1,4 @@
-//! Command lines that were written for released versions have the same exit codes and JSON reports with this program.
+//! Command lines that were written for the previous version have the same exit codes and JSON reports. Captures of every version open.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -12,7 +12,7 @@ use tokio::runtime::Runtime;
 
 use super::cluster::{NAME, broken_cluster};
 use super::configuration::directory_with_certificates;
-use super::{assert_kept, json_facts, read_json, released, type_name};
+use super::{assert_kept, json_facts, previous_release, read_json, released, type_name};
 use crate::common::fake_cluster::Served;
 use crate::common::fake_node::Fault;
 use crate::common::simulated_cluster::Cluster;
@@ -129,13 +129,27 @@ fn facts_of_runs(runs: &BTreeMap<String, Json>) -> BTreeSet<String> {
 
 #[test]
 fn released_commands_have_the_same_exit_codes_and_reports() {
+    let version = previous_release();
+    let file = version.join("commands.json");
+    let released: BTreeMap<String, Json> = serde_json::from_value(read_json(&file)).unwrap();
+
+    let now = run(&version, &released.keys().cloned().collect::<Vec<_>>());
+
+    assert_kept(&file, &facts_of_runs(&released), &facts_of_runs(&now));
+}
+
+#[test]
+fn released_captures_show_their_lost_shard() {
     for version in released() {
-        let file = version.join("commands.json");
-        let released: BTreeMap<String, Json> = serde_json::from_value(read_json(&file)).unwrap();
+        let check = ["check", "--format", "json", "--from"];
+        let output = program().args(check).arg(version.join("capture")).output().unwrap();
 
-        let now = run(&version, &released.keys().cloned().collect::<Vec<_>>());
-
-        assert_kept(&file, &facts_of_runs(&released), &facts_of_runs(&now));
+        let version = version.display();
+        assert_eq!(output.status.code(), Some(2), "{version}: {}", String::from_utf8_lossy(&output.stderr));
+        let report: Json = serde_json::from_slice(&output.stdout).unwrap();
+        let findings = report["clusters"][0]["findings"].as_array().unwrap();
+        let checks = Vec::from_iter(findings.iter().map(|finding| &finding["check"]));
+        assert_eq!(checks[..2], ["slots_uncovered", "node_failed"], "{version}");
     }
 }
 

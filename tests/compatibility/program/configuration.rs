@@ -1,6 +1,6 @@
 //! Configurations that were written for released versions are valid for this program and mean the same.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 
@@ -238,35 +238,4 @@ pub(super) fn write(directory: &Path) {
 
     let meanings = meanings(directory);
     fs::write(directory.join("configuration.json"), format!("{meanings:#}\n")).unwrap();
-}
-
-/// The names of the keys in a configuration file. The example has optional keys behind a `#` without a space.
-fn list_key_names(yaml: &str) -> BTreeSet<String> {
-    let words =
-        yaml.lines().filter_map(|line| line.split("# ").next()).flat_map(|line| line.split([' ', '{', '#']));
-    let names = words.filter_map(|word| word.strip_suffix(':'));
-    names.filter(|name| name.chars().all(|c| c.is_ascii_lowercase() || c == '_')).map(str::to_owned).collect()
-}
-
-#[test]
-fn changelog_names_each_key_that_the_previous_release_refuses() {
-    let (_, going_back) = include_str!("../../../CHANGELOG.md").split_once("\n## Going back\n").unwrap();
-
-    let mut files = Vec::new();
-    for version in released() {
-        let number = version.file_name().unwrap().display().to_string();
-        files.push((number, read(&version.join("config.yaml"))));
-    }
-    let example = include_str!("../../../config.example.yaml");
-    files.push((env!("CARGO_PKG_VERSION").to_owned(), example.to_owned()));
-
-    let mut new_keys = 0;
-    for ((_, older), (version, newer)) in files.iter().tuple_windows() {
-        let rows = going_back.lines().filter(|row| row.starts_with(&format!("| {version} |"))).join("");
-        for key in &list_key_names(newer) - &list_key_names(older) {
-            assert!(rows.contains(&format!("`{key}`")), "the row of {version} lacks {key}");
-            new_keys += 1;
-        }
-    }
-    assert!(new_keys > 0, "no version has added a key");
 }

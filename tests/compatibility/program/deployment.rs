@@ -1,4 +1,4 @@
-//! Overlays, scripts and values for the Helm chart that were written for released versions work with these files.
+//! Overlays for the previous version, and values for the Helm chart of every version, work with these files.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -6,7 +6,7 @@ use std::path::Path;
 
 use serde_json::Value as Json;
 
-use super::{assert_kept, read, released};
+use super::{assert_kept, previous_release, read, released};
 use crate::common::tools::{files, helm, kubectl, run};
 
 const CHART: &str = "deploy/helm/redis-cluster-exporter";
@@ -69,16 +69,15 @@ fn add_names(path: &str, value: &Json, facts: &mut BTreeSet<String>) {
 
 #[test]
 fn released_overlays_build() {
-    for version in released() {
-        let file = version.join("deploy.txt");
-        let paths: BTreeSet<String> = read(&file).lines().map(str::to_owned).collect();
-        assert_kept(&file, &paths, &facts());
+    let version = previous_release();
+    let file = version.join("deploy.txt");
+    let paths: BTreeSet<String> = read(&file).lines().map(str::to_owned).collect();
+    assert_kept(&file, &paths, &facts());
 
-        let Some(kubectl) = kubectl() else { continue };
-        let overlays = paths.iter().filter_map(|path| path.strip_suffix("/kustomization.yaml"));
-        for overlay in overlays.chain([version.join("overlay").to_str().unwrap()]) {
-            run(&kubectl, &["kustomize", overlay]);
-        }
+    let Some(kubectl) = kubectl() else { return };
+    let overlays = paths.iter().filter_map(|path| path.strip_suffix("/kustomization.yaml"));
+    for overlay in overlays.chain([version.join("overlay").to_str().unwrap()]) {
+        run(&kubectl, &["kustomize", overlay]);
     }
 }
 

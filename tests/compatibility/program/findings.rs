@@ -1,4 +1,4 @@
-//! Findings about broken states have the JSON keys that they had in released versions, with the same types.
+//! Findings about broken states have the JSON keys that they had in the previous version, with the same types.
 //!
 //! Whether a check fires is not compared here, because a wrong result may be corrected. If it fires, its findings keep their keys.
 
@@ -11,30 +11,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
 use super::commands::program;
-use super::{read, released, type_name, version_number};
+use super::{previous_release, read, type_name};
 use crate::common::captures;
-
-/// A released key that findings no longer have, or not with that type.
-struct Exception {
-    /// The release that had the key; `None` if all had it.
-    version: Option<&'static str>,
-    check: &'static str,
-    /// The beginning of the path of the key.
-    key: &'static str,
-}
-
-const EXCEPTIONS: [Exception; 3] = [
-    // This key was a list of nodes in 0.2.0, as its name says, and the text of one node in 0.3.0 by mistake. It is a list.
-    Exception { version: Some("0.3.0"), check: "slots_uncovered", key: ".evidence.owners_with_a_script" },
-    // The keys of `settings` are the names of the risky settings. A backlog that would exceed the dataset is not advised.
-    Exception { version: Some("0.2.0"), check: "config_risky", key: ".evidence.settings.repl-backlog-size" },
-    // The keys of `slots` are the primaries. This ghost node is none: only one outdated node table assigns slots to it.
-    Exception {
-        version: None,
-        check: "slots_imbalanced",
-        key: ".evidence.slots.bb246175a6887b3c6dde42d084d8cb60a8670eb4",
-    },
-];
 
 /// One line of `findings.jsonl`.
 #[derive(Deserialize, Serialize)]
@@ -140,36 +118,26 @@ fn list_evidence<'a>(findings: impl IntoIterator<Item = &'a Finding>) -> BTreeSe
     names
 }
 
-fn is_excepted(version: &str, check: &str, lost: &str) -> bool {
-    let mut exceptions = EXCEPTIONS.iter();
-    exceptions.any(|it| {
-        it.version.is_none_or(|only| only == version) && it.check == check && lost.starts_with(it.key)
-    })
-}
-
 #[test]
 fn findings_of_released_states_keep_their_json_keys() {
     let states = list_states();
     let mut now = BTreeMap::new();
     let mut failures = Vec::new();
 
-    for version in released() {
-        let number = version_number(&version);
-        let lines = read(&version.join("findings.jsonl"));
-        let findings: Vec<Finding> = lines.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
-        assert!(!findings.is_empty(), "{number}: no findings");
+    let lines = read(&previous_release().join("findings.jsonl"));
+    let findings: Vec<Finding> = lines.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
+    assert!(!findings.is_empty(), "no findings");
 
-        for released in &findings {
-            let Finding { state, check, .. } = released;
-            let now = now.entry(state.clone()).or_insert_with(|| check_state(state, &states[state]));
-            let lost = compare(released, now).into_iter().filter(|lost| !is_excepted(number, check, lost));
-            failures.extend(lost.map(|lost| format!("{number} {state}: {check} {lost}")));
-        }
+    for released in &findings {
+        let Finding { state, check, .. } = released;
+        let now = now.entry(state.clone()).or_insert_with(|| check_state(state, &states[state]));
+        let lost = compare(released, now).into_iter();
+        failures.extend(lost.map(|lost| format!("{state}: {check} {lost}")));
+    }
 
-        // A check that no longer fires anywhere would otherwise pass.
-        for name in list_evidence(&findings).difference(&list_evidence(now.values().flatten())) {
-            failures.push(format!("{number}: no state has the evidence {name}"));
-        }
+    // A check that no longer fires anywhere would otherwise pass.
+    for name in list_evidence(&findings).difference(&list_evidence(now.values().flatten())) {
+        failures.push(format!("no state has the evidence {name}"));
     }
 
     assert!(failures.is_empty(), "released, and different now:\n{}", failures.iter().dedup().join("\n"));

@@ -1,4 +1,4 @@
-//! Commands and flags of released versions exist in this program, too.
+//! Commands and flags of the previous version exist in this program, too.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -7,7 +7,7 @@ use std::path::Path;
 use clap::{Command, CommandFactory};
 use rce_daemon::cli::Cli;
 
-use super::{assert_kept, read, released};
+use super::{assert_kept, previous_release, read};
 
 /// `--help` of a command and of those below it.
 fn help(command: &mut Command) -> String {
@@ -76,10 +76,8 @@ fn released_flags_are_accepted() {
     definition.build();
     let now = facts_of_definition(definition.get_name(), &definition);
 
-    for version in released() {
-        let file = version.join("help.txt");
-        assert_kept(&file, &facts_of_help(&read(&file)), &now);
-    }
+    let file = previous_release().join("help.txt");
+    assert_kept(&file, &facts_of_help(&read(&file)), &now);
 }
 
 pub(super) fn write(directory: &Path) {

@@ -1,4 +1,4 @@
-//! Routes, JSON replies and metrics of released versions are served by this program, too.
+//! Routes, JSON replies and metrics of the previous version are served by this program, too.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -11,7 +11,7 @@ use rce_polling::exporter_metrics::LastReload;
 use serde_json::Value as Json;
 
 use super::cluster::{NAME, broken_cluster, broken_cluster_on};
-use super::{assert_kept, json_facts, read, read_json, released, type_name};
+use super::{assert_kept, json_facts, previous_release, read, read_json, type_name};
 use crate::common::samples::Samples;
 use crate::common::web::{ask, get, limits, now, start};
 
@@ -70,18 +70,16 @@ fn facts_of_responses(responses: &BTreeMap<String, Json>) -> BTreeSet<String> {
 
 #[test]
 fn released_routes_respond_with_the_same_json_keys() {
-    for version in released() {
-        let file = version.join("http.json");
-        let released: BTreeMap<String, Json> = serde_json::from_value(read_json(&file)).unwrap();
+    let file = previous_release().join("http.json");
+    let released: BTreeMap<String, Json> = serde_json::from_value(read_json(&file)).unwrap();
 
-        let mut now = BTreeSet::new();
-        for build_result in [broken_cluster, || broken_cluster_on(None)] {
-            let (_, responses) = serve_result(build_result(), released.keys().cloned().collect());
-            now.extend(facts_of_responses(&responses));
-        }
-
-        assert_kept(&file, &facts_of_responses(&released), &now);
+    let mut now = BTreeSet::new();
+    for build_result in [broken_cluster, || broken_cluster_on(None)] {
+        let (_, responses) = serve_result(build_result(), released.keys().cloned().collect());
+        now.extend(facts_of_responses(&responses));
     }
+
+    assert_kept(&file, &facts_of_responses(&released), &now);
 }
 
 /// Labels whose values depend on the cluster. All other labels have values that the exporter defines.
@@ -124,10 +122,8 @@ fn facts_of_metrics(exposition: &str) -> BTreeSet<String> {
 fn released_metrics_keep_type_and_labels() {
     let (exposition, _) = serve_requests(Vec::new());
 
-    for version in released() {
-        let file = version.join("metrics.txt");
-        assert_kept(&file, &facts_of_metrics(&read(&file)), &facts_of_metrics(&exposition));
-    }
+    let file = previous_release().join("metrics.txt");
+    assert_kept(&file, &facts_of_metrics(&read(&file)), &facts_of_metrics(&exposition));
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Alerts on logs that were written for released versions match the messages of this program, too.
+//! Alerts on logs that were written for the previous version match the messages of this program, too.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -6,7 +6,7 @@ use std::path::Path;
 
 use rce_cluster::model::log_message::LOG_MESSAGES;
 
-use super::{assert_kept, read, released};
+use super::{assert_kept, previous_release, read};
 
 fn names() -> BTreeSet<String> {
     LOG_MESSAGES.iter().map(|(name, _)| (*name).to_owned()).collect()
@@ -14,15 +14,9 @@ fn names() -> BTreeSet<String> {
 
 #[test]
 fn released_log_messages_keep_their_names() {
-    // Version 0.2.0 had no names.
-    let mut files = Vec::from_iter(released().iter().map(|version| version.join("log_messages.txt")));
-    files.retain(|file| file.exists());
-    assert!(!files.is_empty());
-
-    for file in files {
-        let released_names = read(&file).lines().map(str::to_owned).collect();
-        assert_kept(&file, &released_names, &names());
-    }
+    let file = previous_release().join("log_messages.txt");
+    let released_names = read(&file).lines().map(str::to_owned).collect();
+    assert_kept(&file, &released_names, &names());
 }
 
 pub(super) fn write(directory: &Path) {

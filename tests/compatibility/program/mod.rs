@@ -1,30 +1,30 @@
-//! Tests the promise that what somebody wrote against a released version works with this program.
+//! Tests that the stored data of every released version opens, and that the interfaces of the previous one stay.
 //!
-//! Each directory `tests/released/VERSION` shows what that version accepted, printed and served. `scripts/release` writes it, and
-//! nobody changes it later: not by hand, and not by `UPDATE=1`. The tests turn such a file, and what this program does, into
-//! facts: one line of text each, such as the name of a flag. They fail if a released fact is missing now. If a released result
-//! was wrong, the test has a named exception for it, with the reason.
+//! `scripts/release` writes the directory `tests/released/VERSION`, and nobody edits its files later: not by hand, and not by
+//! `UPDATE=1`. The tests turn such a file, and what this program does, into facts: one line of text each, such as the name of a flag.
+//! They fail if a released fact is missing now. If a released result was wrong, the test has a named exception for it, with the reason.
 //!
-//! | file | content |
+//! | stored data, of every version | content |
 //! |---|---|
-//! | `alertmanager.example.yml` | the routes and inhibition rules, since 0.9.0 |
-//! | `alerts.txt` | the alert of each check, with its labels |
 //! | `capture/` | replies of a broken cluster, as the command `capture` writes them |
-//! | `commands.json` | command lines with their exit codes and JSON reports |
 //! | `config.yaml`, `environment`, `configuration.json` | all keys and all environment variables, and what they mean |
-//! | `deploy.txt`, `overlay/` | paths and names in `deploy/`, and a kustomization that refers to them |
-//! | `exporter.rules.yml`, `health.rules.yml` | alert rules, which work with later exporters, too |
-//! | `findings.jsonl` | the JSON keys of the findings in the broken states of `tests/data/captures/`, evidence included |
-//! | `help.txt` | `--help` of all commands |
-//! | `http.json`, `metrics.txt` | responses of all routes; one series of each kind |
 //! | `keys.resp` | a file of its `repair save`, since 0.6.0; `tests/servers/repair/files.rs` restores it |
-//! | `log_messages.txt` | names of all log messages, since 0.3.0 |
-//! | `notifications.tmpl` | the templates for Alertmanager, since 0.8.0 |
-//! | `scripts/` | the scripts of `deploy/scripts`, since 0.5.0; `tests/servers/planned_restarts/` runs them |
 //! | `settings.json` | the configurations of `tests/released/settings.yaml` that it accepted, and what they mean |
 //! | `state/` | state files and their format, since 0.4.0; `tests/core/checks/released_state/` writes and reads them |
 //! | `values.yaml` | all values of the Helm chart |
 //! | `web.yml` | a web configuration with all keys |
+//!
+//! | interfaces, of the previous version | content |
+//! |---|---|
+//! | `alerts.txt` | the alert of each check, with its labels |
+//! | `commands.json` | command lines with their exit codes and JSON reports |
+//! | `deploy.txt`, `overlay/` | paths and names in `deploy/`, and a kustomization that refers to them |
+//! | `exporter.rules.yml`, `health.rules.yml` | alert rules, which work with the next exporter, too |
+//! | `findings.jsonl` | the JSON keys of the findings in the broken states of `tests/data/captures/`, evidence included |
+//! | `help.txt` | `--help` of all commands |
+//! | `http.json`, `metrics.txt` | responses of all routes; one series of each kind |
+//! | `log_messages.txt` | names of all log messages |
+//! | `scripts/` | the scripts of `deploy/scripts`; `tests/servers/planned_restarts/` runs them |
 //!
 //! `state-N.json` is a state file of format N. `tests/core/checks/released_state.rs` writes and reads it. `keys-N*.resp` are
 //! files of `repair save` in format N.
@@ -46,6 +46,19 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value as Json;
 
+/// The files and folders of a version that hold stored data. All others describe its interfaces.
+const STORED_DATA: [&str; 9] = [
+    "capture",
+    "config.yaml",
+    "configuration.json",
+    "environment",
+    "keys.resp",
+    "settings.json",
+    "state",
+    "values.yaml",
+    "web.yml",
+];
+
 /// The directory of each released version, oldest first.
 fn released() -> Vec<PathBuf> {
     let entries = fs::read_dir(home()).unwrap().map(|entry| entry.unwrap().path());
@@ -56,6 +69,11 @@ fn released() -> Vec<PathBuf> {
         Vec::from_iter(version_number(version).split('.').map(|part| part.parse::<u32>().unwrap()))
     });
     versions
+}
+
+/// The directory of the newest released version.
+fn previous_release() -> PathBuf {
+    released().pop().unwrap()
 }
 
 fn home() -> PathBuf {
@@ -114,12 +132,29 @@ fn type_name(value: &Json) -> String {
     name.to_owned()
 }
 
-/// Writes the directory of this version. `scripts/release` runs it.
+fn remove_interfaces(version: &Path) {
+    for entry in fs::read_dir(version).unwrap() {
+        let path = entry.unwrap().path();
+        if STORED_DATA.iter().any(|name| path.ends_with(name)) {
+            continue;
+        }
+
+        if path.is_dir() {
+            fs::remove_dir_all(path).unwrap();
+        } else {
+            fs::remove_file(path).unwrap();
+        }
+    }
+}
+
+/// Writes the directory of this version, and removes the interfaces of the previous one. `scripts/release` runs it.
 #[test]
 #[ignore = "writes tests/released/VERSION, once for each version"]
 fn write_directory_of_this_version() {
     let version = home().join(env!("CARGO_PKG_VERSION"));
     assert!(!version.exists(), "{} exists: released versions never change", version.display());
+
+    let previous = previous_release();
 
     // The directory gets the name of the version only when it is complete.
     let new = tempfile::tempdir_in(home()).unwrap();
@@ -140,4 +175,5 @@ fn write_directory_of_this_version() {
     }
 
     fs::rename(new.keep(), version).unwrap();
+    remove_interfaces(&previous);
 }

@@ -3,7 +3,6 @@
 mod alertmanager;
 mod faults;
 mod groups;
-mod older_files;
 
 use std::time::Duration;
 

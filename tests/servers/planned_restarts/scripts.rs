@@ -1,4 +1,4 @@
-//! Runs the scripts of `deploy/scripts` as they are, and as released versions had them.
+//! Runs the scripts of `deploy/scripts` as they are, and as the previous version had them.
 
 use std::collections::BTreeSet;
 use std::fs::Permissions;
@@ -30,7 +30,7 @@ fn list_documented_scripts() -> Vec<(String, String)> {
     scripts
 }
 
-/// Each distinct text of a script: the documented one, and those that users have installed from released versions.
+/// Each distinct text of a script: the documented one, and the one that users have installed from the previous version.
 fn list_versions(name: &str) -> BTreeSet<String> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
 
