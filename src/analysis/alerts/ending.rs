@@ -16,12 +16,11 @@ use rce_cluster::model::formats::join_first;
 use rce_cluster::model::time::MonotonicTime;
 use rce_diagnosis::checks::{Check, CheckResult};
 
-/// The first words of the text about an end: this constant if the replies show the end, and the next constant if they do not. The templates
-/// of older versions rely on both.
+/// The first words of the text about an end: this constant if the replies show the end, and the next constant if they do not.
 const ENDED: &str = "Ended at ";
 const NOT_REPORTED: &str = "No longer reported since ";
 
-/// Begins the last sentence, which has the id of the record. The templates of older versions make a link of it.
+/// Begins the last sentence, which has the id of the record.
 const RECORD: &str = "Record of the incident: ";
 
 /// The most nodes that a sentence names.

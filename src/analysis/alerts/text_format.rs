@@ -2,7 +2,7 @@
 //!
 //! The rules copy the parts of a [`Message`] from the labels of `rediscluster_alert_text`, and the templates print them.
 //!
-//! The templates of 0.8.0 and earlier parse the whole text instead. So only a step may begin with [`FIRST_STEP`] or [`NEXT_STEP`], and
+//! The whole text is also a label. In it, only a step may begin with [`FIRST_STEP`] or [`NEXT_STEP`], and
 //! backquotes may only enclose code. Names that come from servers are cleaned so that they cannot imitate these marks.
 
 use std::sync::Arc;

@@ -1,7 +1,7 @@
 //! The content of a state file: one JSON object with the version of the format, a checksum, and the state.
 //!
-//! Version 1 is frozen in `tests/released`. A field may be added with `#[serde(default)]`. Any other change needs a new version,
-//! and a migration in [`SavedState::from_bytes`].
+//! Version 1 is frozen in `tests/released`. Its files must keep opening, so a new field needs `#[serde(default)]`. A change that
+//! they do not fit needs a new version, and a migration in [`SavedState::from_bytes`].
 
 use std::io::{self, BufWriter, Write};
 use std::time::Duration;

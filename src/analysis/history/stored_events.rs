@@ -1,7 +1,6 @@
 //! The form of the event log in a state file. Events name their check by its code, which is looked up in the table of checks on loading.
 //!
-//! Version 0.4.0 discards a file with an unknown variant of [`StoredEvent`], so that enum never changes. A new kind of event is a new
-//! field of [`AddedEvent`].
+//! Stored files have two lists of events: [`StoredEvent`] and [`AddedEvent`]. A new kind of event is a new variant of [`StoredEvent`].
 
 use std::sync::Arc;
 
@@ -59,8 +58,7 @@ enum StoredEvent {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct AddedEvents(Vec<(MonotonicTime, AddedEvent)>);
 
-/// An event of a kind that was added after version 0.4.0. Exactly one field is set. It is a struct and not an enum, so that a version that
-/// does not know the kind skips the event instead of failing.
+/// An event of the second list in a state file. Exactly one field is set.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 struct AddedEvent {
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -69,7 +67,7 @@ struct AddedEvent {
     keys_evicted: Option<MassEviction>,
 }
 
-/// Converts an event log to its stored form: the kinds that version 0.4.0 knows, and the kinds that were added later.
+/// Converts an event log to the two lists of a state file.
 pub(super) fn store_events(log: &EventLog) -> (StoredEvents, AddedEvents) {
     let mut stored = Vec::new();
     let mut added = Vec::new();

@@ -53,7 +53,7 @@ pub(super) struct ClientError {
     /// The value of [`QueryError::kind`].
     #[serde(skip_serializing_if = "String::is_empty")]
     kind: String,
-    /// Name of an [`ErrorCause`]. Versions up to 0.3.0 neither write nor read it.
+    /// Name of an [`ErrorCause`]. Captures up to version 0.3.0 lack it.
     #[serde(skip_serializing_if = "Option::is_none")]
     cause: Option<serde_json::Value>,
     /// Name of an error class, such as `TimeoutError`.

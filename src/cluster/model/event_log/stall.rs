@@ -50,8 +50,8 @@ impl StallCause {
     }
 }
 
-/// The form of a stall in a state file. Version 0.7.0 discards a file that has a cause which it does not know. So newer causes are
-/// stored as `Unknown`, with a separate flag each.
+/// The form of a stall in a state file. Stored files have some causes as `Unknown`, with a separate flag each. A new cause needs no
+/// flag.
 #[derive(Serialize, Deserialize)]
 struct StoredStall {
     node: NodeId,

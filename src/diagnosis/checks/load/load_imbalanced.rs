@@ -143,7 +143,7 @@ fn build_finding(context: &Context<'_>, node: Node<'_>, found: &[HighLoad<'_>]) 
 
     let loads = found.iter().map(|hot| (hot.name, hot.all.clone()));
     let mut stats: Vec<_> = hot_slots.iter().map(describe_hot_slot).collect();
-    // If the load of the slots was not measured, `hottest_slots` lists them with their key counts, as released versions do.
+    // If the load of the slots was not measured, `hottest_slots` lists them with their key counts.
     if stats.is_empty() {
         for stat in node.snapshot.slot_stats.iter().flatten() {
             stats.push((stat.slot.to_string(), EvidenceValue::map([("keys", Count(stat.keys))])));

@@ -164,9 +164,6 @@ fn eviction_stays_the_cause_after_a_restart_of_the_exporter() {
         repeat(&mut workload, &USUAL, &[Counter("evicted_keys", 0.2), Cpu(0.4), Ping(1900, Node)], 2);
     assert!(describe(&checked, "node_stalled").1.contains("The node had 2 stalls in the last 15 min."));
 
-    let stored = serde_json::json!(checked.0.history.stalls[0]);
-    assert_eq!(stored["cause"], "unknown", "0.7.0 refuses a state file with a cause that it lacks");
-
     workload.timeline.restart(10);
     assert_eq!(describe(&workload.poll(&USUAL, 2), "node_stalled").0, "eviction_blocked");
 }
