@@ -101,7 +101,7 @@ impl History {
 
     /// Remembers the node ids of each of the `others` that shares no node with this cluster. Returns the ids of all other clusters, each
     /// from the last time that it was separate from this one.
-    pub fn add_other_clusters(
+    pub(crate) fn add_other_clusters(
         &mut self,
         view: &ClusterView,
         others: &[(Arc<str>, Arc<BTreeSet<NodeId>>)],
@@ -111,7 +111,7 @@ impl History {
     }
 
     /// Adds the last findings about nodes that do not reply now.
-    pub fn add_last_findings(&mut self, check_results: &mut [CheckResult], view: &ClusterView) {
+    pub(crate) fn add_last_findings(&mut self, check_results: &mut [CheckResult], view: &ClusterView) {
         self.alerts.carried.complete(check_results, view, self.trackers.reset_nodes());
     }
 

@@ -42,9 +42,8 @@ use std::time::Duration;
 use serde::Deserialize;
 
 pub use annotated::{EXAMPLE, render_annotated};
-pub use credentials::{
-    Credentials, PasswordProgram, Secret, decode_secret, find_secret_mistake, strip_newline, trim_line,
-};
+pub use credentials::{Credentials, PasswordProgram, Secret};
+pub(crate) use credentials::{decode_secret, find_secret_mistake, trim_line};
 pub use errors::ConfigErrors;
 pub use paths::describe_path;
 use rce_cluster::model::address::{Address, Target};

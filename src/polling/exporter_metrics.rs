@@ -79,7 +79,7 @@ pub struct ClusterCounters {
 
 impl ClusterCounters {
     /// Counts a failed query, by kind of error.
-    pub fn count_error(&self, error: &QueryError) {
+    pub(crate) fn count_error(&self, error: &QueryError) {
         let kind = error.kind();
         for (count, _) in self.errors.iter().zip(QueryError::KINDS).filter(|(_, known)| *known == kind) {
             count.inc();

@@ -48,7 +48,7 @@ use crate::query::{Connector, find_hidden_lack_of_files};
 use crate::schedule::Schedule;
 use crate::system_clock::{self, now};
 use blocked_clients::BlockedClientReader;
-pub use concurrency_limit::{ConcurrencyLimit, PERMIT_TIMEOUT_DIVISOR};
+pub use concurrency_limit::ConcurrencyLimit;
 use connection_probes::Prober;
 use endpoint_names::EndpointNames;
 use host_names::HostNameReader;

@@ -16,10 +16,11 @@ mod tests;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-pub use commands::MoveCommand;
-pub use measure::{SlotStatistics, measure_nodes};
+pub(crate) use commands::MoveCommand;
+pub use measure::SlotStatistics;
+pub(crate) use measure::measure_nodes;
 pub use memory::FreeMemory;
-pub use speed::measure_past_speed;
+pub(crate) use speed::measure_past_speed;
 
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::slots::SlotSet;

@@ -52,7 +52,7 @@ impl Info {
     }
 
     /// Parses a text of a known layout; `None` if the text has another layout.
-    pub fn parse_with_layout(layout: &Arc<InfoLayout>, text: &str) -> Option<Self> {
+    pub(crate) fn parse_with_layout(layout: &Arc<InfoLayout>, text: &str) -> Option<Self> {
         Some(Self::from_values(layout.extract_values(text)?, Arc::clone(layout)))
     }
 

@@ -117,7 +117,7 @@ impl WallClock {
     }
 
     /// Converts a time of this wall clock to the monotonic clock.
-    pub fn to_monotonic(self, wall: WallTime) -> MonotonicTime {
+    pub(crate) fn to_monotonic(self, wall: WallTime) -> MonotonicTime {
         MonotonicTime(wall.0.saturating_add_signed(self.ahead.saturating_neg()))
     }
 

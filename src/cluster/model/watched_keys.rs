@@ -19,7 +19,7 @@ pub const MAX_NAME_BYTES: usize = 255;
 pub const MAX_GROUPS: usize = 100;
 
 /// Number of consumer groups above which they are read only once an hour, because the server lists all of them in each reply.
-pub const MAX_LISTED_GROUPS: usize = 1000;
+pub(crate) const MAX_LISTED_GROUPS: usize = 1000;
 
 /// Maximum number of consumer groups that a poll reads, over all streams of a cluster. It limits the memory and the size of a scrape.
 pub const MAX_CLUSTER_GROUPS: usize = 10_000;

@@ -68,7 +68,7 @@ impl MemoryUse {
     /// Whether the keys do not fit under `maxmemory`. `earlier` has the limit under which the keys were stored, such as that of the
     /// primary; they count as fitting unless the present limit is lower. Without `earlier`, the used memory must exceed the limit by
     /// more than 5 %.
-    pub fn is_overfull(self, earlier: Option<Self>) -> bool {
+    pub(crate) fn is_overfull(self, earlier: Option<Self>) -> bool {
         let Some(limit) = self.limit else { return false };
         match earlier {
             Some(earlier) => self.used > limit && earlier.limit.is_none_or(|earlier| earlier > limit),
@@ -78,7 +78,7 @@ impl MemoryUse {
 
     /// Describes what a primary with this memory and this number of `keys` would do at its limit. The words follow "would", as in
     /// "refuse writes" or "evict all 500 keys".
-    pub fn describe_effect(self, info: &Info, keys: u64) -> String {
+    pub(crate) fn describe_effect(self, info: &Info, keys: u64) -> String {
         let limit = match self.limit {
             Some(limit) if !self.refuses_when_full() => limit,
             _ => return "refuse writes".to_owned(),

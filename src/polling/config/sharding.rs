@@ -28,7 +28,7 @@ impl fmt::Display for ExporterShard {
 
 impl ExporterShard {
     /// Highest number of exporters.
-    pub const MAX_COUNT: u32 = 1024;
+    pub(crate) const MAX_COUNT: u32 = 1024;
 
     /// The exporter with this index, from 0, of `count`; none if there is no such exporter.
     pub fn new(index: u32, count: u32) -> Option<Self> {

@@ -79,7 +79,7 @@ pub(super) fn read_pem<T>(file: &Path, parse: impl Fn(&[u8]) -> Result<T, String
 ///
 /// # Errors
 /// The file cannot be read, or holds something else.
-pub fn read_authorities(file: &Path) -> Result<Arc<RootCertStore>, String> {
+pub(crate) fn read_authorities(file: &Path) -> Result<Arc<RootCertStore>, String> {
     read_pem(file, |text| authorities(&parse_certificates(text)?))
 }
 
@@ -87,7 +87,7 @@ pub fn read_authorities(file: &Path) -> Result<Arc<RootCertStore>, String> {
 ///
 /// # Errors
 /// A file cannot be used, or they do not belong together.
-pub fn read_identity(cert_file: &Path, key_file: &Path) -> Result<CertifiedKey, String> {
+pub(crate) fn read_identity(cert_file: &Path, key_file: &Path) -> Result<CertifiedKey, String> {
     let chain = certificates(cert_file)?;
     let key = key(key_file)?;
     let cert_file = describe_path(cert_file);
@@ -141,7 +141,7 @@ pub fn authorities(certificates: &[CertificateDer<'static>]) -> Result<Arc<RootC
 ///
 /// # Errors
 /// There are none.
-pub fn native_authorities() -> Result<Arc<RootCertStore>, String> {
+pub(crate) fn native_authorities() -> Result<Arc<RootCertStore>, String> {
     static STORE: OnceLock<Arc<RootCertStore>> = OnceLock::new();
     if let Some(store) = STORE.get() {
         return Ok(store.clone());

@@ -32,7 +32,7 @@ pub struct ProcessStats {
 
 /// The files in `/proc/self` that every scrape reads. They are kept open, because opening them would be half of the work.
 #[derive(Debug)]
-pub struct ProcFiles {
+pub(crate) struct ProcFiles {
     statm: Option<File>,
     task: Option<File>,
     fd: Option<File>,
@@ -40,13 +40,13 @@ pub struct ProcFiles {
 
 impl ProcFiles {
     /// Opens the files that exist.
-    pub fn open() -> Self {
+    pub(crate) fn open() -> Self {
         let open = |name: &str| File::open(format!("/proc/self/{name}")).ok();
         Self { statm: open("statm"), task: open("task"), fd: open("fd") }
     }
 
     /// Reads the current values.
-    pub fn read(&self) -> ProcessStats {
+    pub(crate) fn read(&self) -> ProcessStats {
         let cpu = clock_gettime(ClockId::ProcessCPUTime);
         let memory = self.statm.as_ref().and_then(Memory::read);
         ProcessStats {
@@ -97,7 +97,7 @@ fn count_open_fds(fd: &File) -> Option<u64> {
 }
 
 /// How long this process has been running, including time in which the machine was suspended. Does not use the wall clock.
-pub fn process_age() -> Option<Duration> {
+pub(crate) fn process_age() -> Option<Duration> {
     let ticks: f64 = parse_stat_field(&read_file("/proc/self/stat"), 22)?;
     #[cfg(target_os = "linux")]
     let since_boot = Duration::try_from(clock_gettime(ClockId::Boottime)).ok();

@@ -9,7 +9,7 @@ use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
 /// A query stops counting towards the limit after its timeout divided by this: after 100 ms with a timeout of 2 s.
-pub const PERMIT_TIMEOUT_DIVISOR: u32 = 20;
+pub(crate) const PERMIT_TIMEOUT_DIVISOR: u32 = 20;
 
 /// Limits how many futures run at the same time. Clones share the limit.
 #[derive(Clone, Debug)]

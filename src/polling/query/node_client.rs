@@ -130,7 +130,7 @@ impl NodeClient {
     }
 
     /// Sends only these commands, and adds their replies to those of the same poll.
-    pub async fn query_more(&mut self, commands: &[CommandId], mut replies: Replies) -> Replies {
+    pub(crate) async fn query_more(&mut self, commands: &[CommandId], mut replies: Replies) -> Replies {
         match self.send_for_poll(Commands::Only(commands)).await {
             Ok(responses) => {
                 if let Some(connection) = &mut self.idle.lock().connection {

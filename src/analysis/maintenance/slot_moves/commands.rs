@@ -21,7 +21,7 @@ const IMPORTS_ENDED: &str = r#""$@" CLUSTER INFO | grep -q cluster_slot_migratio
 
 /// How the servers move slots.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum MoveCommand {
+pub(crate) enum MoveCommand {
     /// `CLUSTER MIGRATESLOTS` at the source (Valkey 9).
     MigrateSlots,
     /// `CLUSTER MIGRATION IMPORT` at the target (Redis 8.4 and later).

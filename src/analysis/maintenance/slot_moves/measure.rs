@@ -51,7 +51,7 @@ pub struct SlotStatistics {
 ///
 /// # Errors
 /// The state of the cluster does not allow to move slots, or too little is known of it.
-pub fn measure_nodes(
+pub(crate) fn measure_nodes(
     context: &Context<'_>,
     statistics: &SlotStatistics,
     measure: Measure,

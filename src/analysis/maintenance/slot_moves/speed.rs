@@ -11,7 +11,7 @@ const MIN_SECONDS: f64 = 2.0;
 
 /// Bytes per second of the migrations that succeeded, by the present size of their slots; `None` if no log contains one that
 /// was long enough.
-pub fn measure_past_speed(view: &ClusterView, nodes: &[NodeLoad]) -> Option<f64> {
+pub(crate) fn measure_past_speed(view: &ClusterView, nodes: &[NodeLoad]) -> Option<f64> {
     let entries = view.snapshots().flat_map(|snapshot| snapshot.migration_log.iter().flatten());
     // The map is keyed by name, so that a migration counts once although its source and its target both log it.
     let migrations: BTreeMap<&str, (f64, f64)> = entries

@@ -25,7 +25,7 @@ pub struct DeadEnd<'a> {
 
 impl ClusterView {
     /// The members whose `cluster-preferred-endpoint-type` has this value.
-    pub fn directing_by(&self, endpoint_type: &str) -> Vec<&Member> {
+    fn directing_by(&self, endpoint_type: &str) -> Vec<&Member> {
         self.members.iter().filter(|member| member.setting(ENDPOINT_TYPE) == Some(endpoint_type)).collect()
     }
 

@@ -85,7 +85,7 @@ impl ClusterView {
 
     /// Bytes that a primary has received by atomic migrations since it was started. Valkey has a separate counter for them. Redis
     /// counts them as replication input, and a primary has no other such input.
-    pub fn migration_bytes_received(&self, target: NodeId) -> Option<u64> {
+    fn migration_bytes_received(&self, target: NodeId) -> Option<u64> {
         self.member(target)?.snapshot.as_ref()?.count_imported_bytes()
     }
 

@@ -295,7 +295,7 @@ impl Check {
     }
 
     /// Whether this check explains findings of `effect` only on the same node.
-    pub fn explains_only_own_node(&self, effect: &Self) -> bool {
+    pub(crate) fn explains_only_own_node(&self, effect: &Self) -> bool {
         self.causes.is_about_own_node && effect.causes.is_about_own_node
     }
 
