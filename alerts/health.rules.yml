@@ -32,8 +32,8 @@ groups:
       # Hold: 1m, unless checks.cluster_unreachable.hold is set.
       # Metrics: rediscluster_up, rediscluster_node_ask_error.
       - alert: RedisClusterClusterUnreachable
-        # Not while another exporter reaches the cluster. Those before 0.3 report that only as rediscluster_up. A series that has
-        # ended because its labels have changed does not count, and neither does one that has ended before the cluster was last reached.
+        # Not while another exporter reaches the cluster. A series that has ended because its labels have changed does not count,
+        # and neither does one that has ended before the cluster was last reached.
         # The label together needs all exporters that have the gauge.
         expr: |
           max by (redis_cluster,redis_owner,redis_environment,check,priority,severity) (
@@ -47,8 +47,7 @@ groups:
           unless on (redis_cluster) (
             max without (redis_owner, redis_environment, priority, severity) (last_over_time(rediscluster_alert{check="cluster_unreachable"}[2m])) == 0
             or last_over_time(min by (redis_cluster) (max by (redis_cluster, job, instance) (rediscluster_alert{check="cluster_unreachable"}))[10m:15s]) == 0
-              unless on (redis_cluster) rediscluster_alert{check="cluster_unreachable"} == 1
-            or last_over_time(rediscluster_up[2m]) == 1 and on (instance) last_over_time(rediscluster_exporter_build_info{version=~"0[.][12][.].*"}[2m]))
+              unless on (redis_cluster) rediscluster_alert{check="cluster_unreachable"} == 1)
         labels: { check: cluster_unreachable }
         annotations:
           summary: >-
@@ -782,9 +781,7 @@ groups:
       - alert: RedisClusterClientsNearLimit
         expr: |
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="clients_near_limit"}[40s])
-            or last_over_time((1*rediscluster_alert{check="clients_near_limit"} or 0*last_over_time(rediscluster_alert{check="clients_near_limit"}[10m])
-              and on (redis_cluster) rediscluster_alert{check="clients_near_limit"} == 0)[10m:15s])
-            or ALERTS{check="clients_near_limit"} and on (redis_cluster) ALERTS{check=~"connections_refused"} unless on (redis_cluster) rediscluster_alert{check="clients_near_limit"} == 0) == 1
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="clients_near_limit"})[10m:15s])) == 1
         labels: { check: clients_near_limit }
         annotations: { summary: "Connection limit almost reached: a node will soon reject new clients.", <<: *shared }
 
@@ -1177,9 +1174,7 @@ groups:
       - alert: RedisClusterCertExpiring
         expr: |
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="cert_expiring"}[40s])
-            or last_over_time((1*rediscluster_alert{check="cert_expiring"} or 0*last_over_time(rediscluster_alert{check="cert_expiring"}[1h10m])
-              and on (redis_cluster) rediscluster_alert{check="cert_expiring"} == 0)[1h10m:15s])
-            or ALERTS{check="cert_expiring"} and on (redis_cluster) ALERTS{check=~"connections_refused"} unless on (redis_cluster) rediscluster_alert{check="cert_expiring"} == 0) == 1
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="cert_expiring"})[1h10m:15s])) == 1
         labels: { check: cert_expiring }
         annotations: { summary: "Certificate expiring: new TLS connections will fail.", <<: *shared }
 
