@@ -160,7 +160,7 @@ async fn capture_of_a_poll_keeps_the_cause_of_a_slow_program() {
         let result = check_captures(&AnalysisSettings::default(), &[dir.path().into()]).unwrap().unwrap();
 
         let [seed] = &result.view.failed_seeds[..] else { panic!("{:?}", result.view.failed_seeds) };
-        assert!(seed.cause.is_missing_reply(), "{}", seed.error);
+        assert!(seed.error.to_string().contains("no complete reply"), "{}", seed.error);
         assert_eq!(seed.cause, ErrorCause::Other);
     }
 }
