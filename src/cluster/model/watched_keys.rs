@@ -149,7 +149,7 @@ pub enum StreamGroups {
     /// The node has not listed the groups.
     #[default]
     Unknown,
-    /// The groups are more than [`MAX_LISTED_GROUPS`], or their list is longer than a reply may be.
+    /// The groups are more than `MAX_LISTED_GROUPS`, or their list is longer than a reply may be.
     TooMany,
     /// With these `count` groups, the cluster would have more than [`MAX_CLUSTER_GROUPS`].
     OverClusterLimit { count: usize },
