@@ -22,6 +22,7 @@ pub(super) fn save_samples() -> BTreeMap<&'static str, Vec<u8>> {
         ("membership", watch_membership()),
         ("keys_and_migration", watch_keys_and_migration()),
         ("failing_requests", watch_failing_requests()),
+        ("volatile_cache", watch_volatile_cache()),
     ];
 
     let save = |timeline: Timeline| timeline.analyzer.history.to_state(&seeds()).unwrap().to_bytes().unwrap();
@@ -36,6 +37,14 @@ pub(super) fn watch_incidents() -> Timeline {
     for minute in 0..=LAST_MINUTE {
         poll_minute(&mut timeline, minute);
     }
+    timeline
+}
+
+/// A primary that evicts only its keys with a TTL.
+fn watch_volatile_cache() -> Timeline {
+    let cluster = Cluster::healthy(3, 1).info("m1", "maxmemory", "1000000000");
+    let mut timeline = Timeline::new();
+    timeline.poll(&cluster.info("m1", "maxmemory_policy", "volatile-lru"), 1);
     timeline
 }
 
