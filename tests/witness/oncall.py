@@ -45,6 +45,7 @@ ACTIONS = {
 # The same for steps with neither an action nor a command: a pattern in the text, and a method that gets its groups.
 PATTERNS = [
     (r"^Follow (?:the steps of `)?(\w+)", "follow_other"),
+    (r"^Read the alerts again when the nodes are back, and follow (\w+)", "follow_other"),
     (r"^Wait ", "wait"),
     (r"^(?:Read|Look|Check|Find|Confirm|Decide|Test|Leave|Keep)\b", "read"),
 ]
