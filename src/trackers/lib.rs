@@ -17,6 +17,7 @@ pub mod memory;
 pub mod migrations;
 pub mod node_states;
 pub mod previous_poll;
+mod recent;
 pub mod replication;
 pub mod requests;
 mod restarts;

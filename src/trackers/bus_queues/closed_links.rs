@@ -1,6 +1,7 @@
 //! Treats repeated closings of bus links at `cluster-link-sendbuf-limit` as one ongoing problem. Each new link starts with an empty buffer,
 //! so the polls between two closings may look healthy.
 
+use crate::recent::Recent;
 use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::time::MonotonicTime;
 
@@ -26,23 +27,17 @@ pub struct ClosedLinks {
     pub seconds: f64,
 }
 
-/// The recent polls that showed closed links, oldest first.
+/// The recent polls that showed closed links, each with the number of these links.
 #[derive(Clone, Debug, Default)]
-pub(super) struct ClosingSeries(Vec<Closing>);
-
-#[derive(Clone, Copy, Debug)]
-struct Closing {
-    at: MonotonicTime,
-    links: u64,
-}
+pub(super) struct ClosingSeries(Recent<(MonotonicTime, u64)>);
 
 impl ClosingSeries {
     pub(super) fn add(&mut self, links: u64, at: MonotonicTime) {
-        self.0.push(Closing { at, links });
+        self.0.push_back((at, links));
     }
 
     pub(super) fn forget_old(&mut self, now: MonotonicTime) {
-        self.0.retain(|closing| now.seconds_since(closing.at) <= WINDOW_SECONDS);
+        self.0.forget_older(now, WINDOW_SECONDS);
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -51,23 +46,23 @@ impl ClosingSeries {
 
     /// Returns the links that were closed lately; `None` unless this poll shows a closed link, or the series is expected to go on.
     pub(super) fn find_ongoing(&self, now: MonotonicTime) -> Option<ClosedLinks> {
-        let first = self.0.first()?;
-        let last = self.0.last()?;
+        let (first_at, _) = *self.0.front()?;
+        let (last_at, _) = *self.0.back()?;
         let seconds_to_end =
             self.measure_usual_pause().map_or(0.0, |pause| (pause * PAUSE_FACTOR).max(MIN_SECONDS_TO_END));
-        if now.seconds_since(last.at) > seconds_to_end {
+        if now.seconds_since(last_at) > seconds_to_end {
             return None;
         }
 
-        let count = self.0.iter().map(|closing| closing.links).fold(0, u64::saturating_add);
-        Some(ClosedLinks { count, seconds: now.seconds_since(first.at) })
+        let count = self.0.iter().map(|(_, links)| *links).fold(0, u64::saturating_add);
+        Some(ClosedLinks { count, seconds: now.seconds_since(first_at) })
     }
 
     /// The second longest time between two closings, in seconds. The longest one may only separate two bursts: closings after 0, 5,
     /// 300 and 305 seconds do not mean that a third burst follows.
     fn measure_usual_pause(&self) -> Option<f64> {
         let pairs = self.0.iter().zip(self.0.iter().skip(1));
-        let mut pauses = Vec::from_iter(pairs.map(|(one, next)| next.at.seconds_since(one.at)));
+        let mut pauses = Vec::from_iter(pairs.map(|((one, _), (next, _))| next.seconds_since(*one)));
         pauses.sort_by(|one, other| other.total_cmp(one));
         pauses.get(1).copied()
     }

@@ -1,11 +1,11 @@
 //! Follows the connections that each node accepts and rejects, without those of this exporter. `connections_refused` reads them
 //! to confirm that a failed probe is no fault of the exporter's own path.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 
 use crate::MIN_RATE_WINDOW;
 use crate::counters::{Continuity, Readings, Span, Window, count_growth};
-use crate::statistics::lower_median;
+use crate::recent::Recent;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::node_snapshot::NodeSnapshot;
@@ -42,7 +42,7 @@ struct ConnectionSeries {
     /// The samples of the polls that showed a newly accepted connection.
     growing: Readings<ConnectionSample>,
     /// Accepted connections per second between the samples in `growing`, without the connections of exporters. Oldest first.
-    usual_rates: VecDeque<f64>,
+    usual_rates: Recent<f64>,
     /// The last poll that showed a newly accepted connection.
     accepted_at: MonotonicTime,
     /// The last poll that showed a newly accepted connection from a client other than this exporter.
@@ -152,9 +152,10 @@ impl ConnectionSeries {
         }
 
         let step = self.growing.add(snapshot, now, sample, Window::PREVIOUS);
-        if let Some((span, last)) = step {
-            self.usual_rates.extend(sample.rate_of_accepted(last, span, 1 + OTHER_EXPORTERS));
-            self.usual_rates.drain(..self.usual_rates.len().saturating_sub(MAX_SPANS));
+        if let Some((span, last)) = step
+            && let Some(rate) = sample.rate_of_accepted(last, span, 1 + OTHER_EXPORTERS)
+        {
+            self.usual_rates.push_limited(rate, MAX_SPANS);
         }
     }
 
@@ -166,7 +167,7 @@ impl ConnectionSeries {
         if seconds < MIN_STANDSTILL || rates.len() < MIN_SPANS || rates.back() == Some(&0.0) {
             return None;
         }
-        Some(Standstill { seconds, usual_per_second: lower_median(rates.clone().into())? })
+        Some(Standstill { seconds, usual_per_second: rates.median()? })
     }
 }
 

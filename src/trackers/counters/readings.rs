@@ -1,9 +1,8 @@
 //! The recent readings of some counters of one node.
 
-use std::collections::VecDeque;
-
 use super::growth::{Span, Totals, measure_growth};
 use super::process::Process;
+use crate::recent::Recent;
 use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::time::MonotonicTime;
 
@@ -38,7 +37,7 @@ pub(crate) struct Readings<T> {
     exporter_commands: u64,
     /// Whether a reply since the last reading has shown that the counters were reset.
     was_reset: bool,
-    all: VecDeque<(MonotonicTime, T)>,
+    all: Recent<(MonotonicTime, T)>,
 }
 
 impl<T> Default for Readings<T> {
@@ -48,7 +47,7 @@ impl<T> Default for Readings<T> {
             totals: Totals::default(),
             exporter_commands: 0,
             was_reset: false,
-            all: VecDeque::new(),
+            all: Recent::default(),
         }
     }
 }
@@ -105,9 +104,7 @@ impl<T> Readings<T> {
         if last_spacing.is_some_and(|seconds| seconds < window.spacing) {
             self.all.pop_back();
         }
-        while self.all.get(1).is_some_and(|(second, _)| at.seconds_since(*second) >= window.seconds) {
-            self.all.pop_front();
-        }
+        self.all.trim_to_cover(at, window.seconds);
 
         // The default growth doubles the capacity, which would waste up to half of this memory for every node.
         self.all.reserve_exact(1);
@@ -121,14 +118,13 @@ impl<T> Readings<T> {
             return None;
         }
 
-        let (first_at, first) = self.all.front()?;
-        let (last_at, _) = self.all.back()?;
-        Some((Span { seconds: last_at.seconds_since(*first_at), was_reset: false }, first))
+        let (_, first) = self.all.front()?;
+        Some((Span { seconds: self.all.span_seconds(), was_reset: false }, first))
     }
 
     /// Each reading with the one before it, and the span between them.
     pub(crate) fn list_steps(&self) -> impl Iterator<Item = (Span, &T, &T)> {
-        let pairs = self.all.iter().skip(1).zip(&self.all);
+        let pairs = self.all.iter().skip(1).zip(self.all.iter());
         pairs.map(|((at, now), (before_at, before))| {
             (Span { seconds: at.seconds_since(*before_at), was_reset: false }, now, before)
         })

@@ -7,11 +7,13 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::counters::{Readings, Window};
+use crate::recent::Recent;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::time::MonotonicTime;
 
-const MAX_AGE: Duration = Duration::from_secs(600);
+/// Seconds for which a request is kept.
+const MAX_AGE: f64 = 600.0;
 /// Time after which the servers give up a handover by default.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -28,7 +30,7 @@ struct Requests {
     /// The configuration epoch of the primary. A handover and a handover back between two polls show only in the epoch.
     epoch: u64,
     /// The polls that showed new requests, each with the number of these requests.
-    polls: Vec<(MonotonicTime, u32)>,
+    polls: Recent<(MonotonicTime, u32)>,
 }
 
 /// Tracks the requests for a handover that each primary has received while it kept its role and its epoch.
@@ -62,13 +64,14 @@ impl FailedHandoverTracker {
                 && old_epoch == epoch
                 && let Some(new @ 1..) = span.growth(received, before)
             {
-                let requests = self.requests.entry(owner.id).or_insert(Requests { epoch, polls: Vec::new() });
-                requests.polls.push((now, new.try_into().unwrap_or(u32::MAX)));
+                let requests =
+                    self.requests.entry(owner.id).or_insert(Requests { epoch, polls: Recent::default() });
+                requests.polls.push_back((now, new.try_into().unwrap_or(u32::MAX)));
             }
         }
 
         self.requests.retain(|id, requests| {
-            requests.polls.retain(|(at, _)| now.duration_since(*at) <= MAX_AGE);
+            requests.polls.forget_older(now, MAX_AGE);
             let has_kept_role =
                 view.member(*id).is_some_and(|it| it.owns_slots() && it.config_epoch == requests.epoch);
             has_kept_role && !requests.polls.is_empty()
@@ -85,8 +88,8 @@ impl Requests {
     fn sum_failed(&self, owner: &Member, now: MonotonicTime) -> Option<FailedHandovers> {
         let millis = owner.setting("cluster-manual-failover-timeout").and_then(|value| value.parse().ok());
         let timeout = millis.map_or(TIMEOUT, Duration::from_millis);
-        let failed = &self.polls[..self.polls.partition_point(|(at, _)| now.duration_since(*at) >= timeout)];
-        let count = failed.iter().map(|(_, count)| u64::from(*count)).sum();
-        Some(FailedHandovers { count, first_at: failed.first()?.0, last_at: failed.last()?.0 })
+        let failed = self.polls.iter().take_while(|(at, _)| now.duration_since(*at) >= timeout);
+        let count = failed.clone().map(|(_, count)| u64::from(*count)).sum();
+        Some(FailedHandovers { count, first_at: self.polls.front()?.0, last_at: failed.last()?.0 })
     }
 }

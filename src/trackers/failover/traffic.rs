@@ -6,12 +6,13 @@
 pub(super) mod facts;
 mod reading;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
 use super::topology::Failover;
 use crate::counters::{Readings, Window};
+use crate::recent::Recent;
 use crate::requests::NodeRequests;
 use crate::statistics::lower_median;
 use facts::{ClientListResult, FailoverTraffic};
@@ -49,7 +50,7 @@ struct NodeTraffic {
     latest: Rates,
     /// Commands per second of the node's shard in each window in which the node was the primary, oldest first. After a failover, the new
     /// primary takes these values over.
-    commands: VecDeque<f64>,
+    commands: Recent<f64>,
 }
 
 impl NodeTraffic {
@@ -60,7 +61,7 @@ impl NodeTraffic {
             return None;
         }
 
-        let median = lower_median(self.commands.clone().into())?;
+        let median = self.commands.median()?;
         Some(median.min(requests.before_fault?.likely))
     }
 }
@@ -210,8 +211,7 @@ impl TrafficTracker {
             node.latest = rates;
             // Nothing is learned until the traffic is back. Otherwise an outage would be the usual traffic for the next failover.
             if now.slots > 0 && self.failovers.get(&member.id).is_none_or(|it| it.has_returned) {
-                node.commands.push_back(rates.commands);
-                node.commands.drain(..node.commands.len().saturating_sub(MAX_WINDOWS));
+                node.commands.push_limited(rates.commands, MAX_WINDOWS);
             }
         }
     }

@@ -8,11 +8,11 @@
 //! The counters are dated by the moment in which the server ran INFO, not by the arrival of the reply. Otherwise the time that the reply
 //! took to travel back would look like a time without wake-ups.
 
-use std::collections::VecDeque;
 use std::time::Duration;
 
 use super::facts::ThreadTime;
 use crate::counters::{Readings, Window, count_growth};
+use crate::recent::Recent;
 use rce_cluster::model::info::Number;
 use rce_cluster::model::node_snapshot::NodeSnapshot;
 
@@ -83,7 +83,7 @@ pub(super) struct Delay {
 pub(super) struct ActivityTracker {
     readings: Readings<ActivityReading>,
     /// The growth per second in the last intervals without a delay, oldest first.
-    usual: VecDeque<LoopCounters>,
+    usual: Recent<LoopCounters>,
 }
 
 impl ActivityTracker {
@@ -159,12 +159,12 @@ impl ActivityTracker {
     /// Remembers the growth of the counters in an interval without a delay.
     fn add_usual(&mut self, growth: LoopCounters, seconds: f64) {
         if seconds > 0.0 {
-            self.usual.push_back(LoopCounters {
+            let rates = LoopCounters {
                 busy: growth.busy / seconds,
                 wake_ups: growth.wake_ups / seconds,
                 bus_pings: growth.bus_pings / seconds,
-            });
-            self.usual.drain(..self.usual.len().saturating_sub(MAX_USUAL));
+            };
+            self.usual.push_limited(rates, MAX_USUAL);
         }
     }
 

@@ -4,10 +4,9 @@
 //! while requests are held up, a count of errors is only a lower limit. Everything that states a share of failing requests reads
 //! [`Delays`].
 
-use std::collections::VecDeque;
-
 use super::facts::{Delays, NodeLoad};
 use super::stalls::find_shortest_stall;
+use crate::recent::Recent;
 use rce_cluster::model::check_limits::Limits;
 use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::node_snapshot::pings::Scope;
@@ -23,7 +22,7 @@ const MIN_HELD_UP: usize = 3;
 #[derive(Clone, Debug, Default)]
 pub(super) struct DelayTracker {
     /// The time of the poll of each such request, oldest first.
-    held_up: VecDeque<MonotonicTime>,
+    held_up: Recent<MonotonicTime>,
 }
 
 impl DelayTracker {
@@ -36,9 +35,10 @@ impl DelayTracker {
         let unexplained_waits =
             count_long_waits(snapshot, load, limits).saturating_sub(load.new_stalls.len());
         let held_up = unexplained_waits.saturating_add(snapshot.pings.lost as usize);
-        self.held_up.extend(std::iter::repeat_n(now, held_up.min(MIN_HELD_UP)));
-        self.held_up.drain(..self.held_up.len().saturating_sub(MIN_HELD_UP));
-        self.held_up.retain(|at| is_recent(*at));
+        for _ in 0..held_up.min(MIN_HELD_UP) {
+            self.held_up.push_limited(now, MIN_HELD_UP);
+        }
+        self.held_up.forget_older(now, RECENT_SECONDS);
 
         Delays {
             has_new_stall: load.new_stalls.iter().any(|stall| is_recent(stall.before)),

@@ -11,12 +11,11 @@
 //! A node that has been busy ever since the exporter started has no usual time of its own, and gets the longest one of the other
 //! nodes.
 
-use std::collections::VecDeque;
-
 use super::facts::SlowReplies;
 use super::paths::NodePath;
 use super::stalls::find_tolerated_wait;
 use super::surroundings::{EarlierReplies, Surroundings, is_late};
+use crate::recent::Recent;
 use crate::requests::RequestFall;
 use crate::statistics::lower_median;
 use rce_cluster::model::check_limits::Limits;
@@ -69,8 +68,8 @@ pub(super) struct ReplyTimes {
     /// One bit for each of the last queries: whether the network has held it up.
     lost: u64,
     /// The start of each period and its shortest time, oldest first.
-    shortest: VecDeque<(MonotonicTime, f64)>,
-    slow: VecDeque<SlowReply>,
+    shortest: Recent<(MonotonicTime, f64)>,
+    slow: Recent<SlowReply>,
     /// Since when there have been slow replies in the window.
     slow_since: MonotonicTime,
     /// The number of the last query with a late reply, whether that counted as slow or not.
@@ -85,7 +84,7 @@ pub(super) struct ReplyTimes {
 impl ReplyTimes {
     /// The usual response time; `None` if the node has never replied while it was not busy.
     pub(super) fn usual(&self) -> Option<f64> {
-        self.shortest.iter().map(|(_, seconds)| *seconds).reduce(f64::min)
+        self.shortest.lowest()
     }
 
     pub(super) fn summarize(&self) -> EarlierReplies {
@@ -234,17 +233,8 @@ impl ReplyTimes {
         self.add_time(at, seconds);
     }
 
-    /// Adds a time to the present period, or begins the next period with it.
     fn add_time(&mut self, at: MonotonicTime, seconds: f64) {
-        match self.shortest.back_mut() {
-            Some((start, shortest)) if at.seconds_since(*start) < PERIOD_SECONDS => {
-                *shortest = shortest.min(seconds);
-            }
-            _ => self.shortest.push_back((at, seconds)),
-        }
-        if self.shortest.len() > PERIODS {
-            self.shortest.pop_front();
-        }
+        self.shortest.add_to_period(at, seconds, PERIOD_SECONDS, PERIODS);
     }
 
     fn judge(

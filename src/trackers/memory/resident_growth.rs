@@ -4,9 +4,10 @@
 //! tracker records a step each time the memory has grown by 0.5 %, instead of sampling at fixed times, so that it sees both slow and fast
 //! growth.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 
 use crate::counters::Process;
+use crate::recent::Recent;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::time::MonotonicTime;
@@ -53,7 +54,7 @@ struct GrowthSteps {
     /// The reading with which the next step is compared.
     level: MemoryReading,
     /// The time of each step, and the level before it. Oldest first.
-    steps: VecDeque<(MonotonicTime, MemoryReading)>,
+    steps: Recent<(MonotonicTime, MemoryReading)>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -77,7 +78,7 @@ impl ResidentGrowthTracker {
             let known = self.nodes.entry(node.member.id).or_insert_with(|| GrowthSteps {
                 process: Process::from_snapshot(node.snapshot),
                 level: reading,
-                steps: VecDeque::new(),
+                steps: Recent::default(),
             });
             let is_same_process = known.process.follow(node.snapshot);
             if !is_same_process || known.is_filling(reading) {
@@ -101,10 +102,9 @@ impl GrowthSteps {
     }
 
     fn add(&mut self, reading: MemoryReading, now: MonotonicTime) {
+        self.steps.forget_older(now, MAX_STEP_AGE);
         // A step is undone when the memory is back at the level before it.
-        self.steps.retain(|(at, before)| {
-            now.seconds_since(*at) <= MAX_STEP_AGE && reading.resident > before.resident
-        });
+        self.steps.retain(|(_, before)| reading.resident > before.resident);
 
         if reading.measure_growth_since(self.level) as f64 >= self.level.resident as f64 * STEP_SHARE {
             self.steps.push_back((now, self.level));
@@ -119,7 +119,7 @@ impl GrowthSteps {
     fn measure(&self, reading: MemoryReading, now: MonotonicTime) -> Option<ResidentGrowth> {
         let (since, before) = *self.steps.front()?;
         let (last_at, _) = *self.steps.back()?;
-        let longest_pause = last_at.seconds_since(since).max(MIN_PAUSE);
+        let longest_pause = self.steps.span_seconds().max(MIN_PAUSE);
         if self.steps.len() == 1 || now.seconds_since(last_at) > longest_pause {
             return None;
         }

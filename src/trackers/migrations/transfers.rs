@@ -8,10 +8,11 @@
 
 pub(super) mod facts;
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use crate::previous_poll::PreviousPoll;
+use crate::recent::{Dated, Recent};
 use crate::{MIN_RATE_WINDOW, RATE_WINDOW};
 use facts::{Reshard, SlotTransfer, TransferTotals};
 use rce_cluster::model::cluster_nodes::NodeId;
@@ -48,6 +49,12 @@ struct TransferSample {
     bytes: f64,
 }
 
+impl Dated for TransferSample {
+    fn at(&self) -> MonotonicTime {
+        self.at
+    }
+}
+
 #[derive(Clone, Debug)]
 struct RunningTransfer {
     /// Whether an atomic migration was seen. The bytes that the target has received then show all that moves.
@@ -56,7 +63,7 @@ struct RunningTransfer {
     /// Keys of each open slot when it was first counted.
     first_counts: BTreeMap<u16, u64>,
     /// The samples that cover the last [`RATE_WINDOW`], oldest first.
-    samples: VecDeque<TransferSample>,
+    samples: Recent<TransferSample>,
     /// Bytes that atomic migrations had transferred before the first sample; `None` if the exporter did not see their start
     /// and cannot estimate it.
     earlier_bytes: Option<f64>,
@@ -257,12 +264,15 @@ impl TransferStep<'_> {
 
     fn start(&self) -> RunningTransfer {
         let at = self.previous.map_or(self.view.polled_at, |previous| previous.polled_at);
+        let mut samples = Recent::default();
+        samples.push_back(TransferSample { at, keys: 0.0, bytes: 0.0 });
+
         let earlier_bytes = self.previous.map(|_| 0.0);
         RunningTransfer {
             is_atomic: false,
             moved_slots: 0,
             first_counts: BTreeMap::new(),
-            samples: VecDeque::from([TransferSample { at, keys: 0.0, bytes: 0.0 }]),
+            samples,
             earlier_bytes,
         }
     }
@@ -288,14 +298,12 @@ impl RunningTransfer {
             MovedData { keys, bytes: keys * key_size }
         };
 
-        self.samples.push_back(TransferSample {
+        let sample = TransferSample {
             at: step.view.polled_at,
             keys: last.keys + moved.keys,
             bytes: last.bytes + moved.bytes,
-        });
-        while self.samples.len() > 2 && step.view.polled_at.seconds_since(self.samples[1].at) >= RATE_WINDOW {
-            self.samples.pop_front();
-        }
+        };
+        self.samples.push_covering(sample, RATE_WINDOW);
         moved
     }
 
@@ -323,7 +331,7 @@ impl RunningTransfer {
     fn rates(&self) -> Option<MovedData> {
         let first = self.samples.front()?;
         let last = self.samples.back()?;
-        let span = last.at.seconds_since(first.at);
+        let span = self.samples.span_seconds();
         if span < MIN_RATE_WINDOW {
             return None;
         }

@@ -1,9 +1,8 @@
 //! Follows how one replica receives and applies the writes of its primary.
 
-use std::collections::VecDeque;
-
 use super::facts::{LagDetails, StreamRates};
 use super::offsets::{OffsetSample, OffsetSeries};
+use crate::recent::{Dated, Recent};
 use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::time::MonotonicTime;
 
@@ -28,6 +27,12 @@ pub(super) struct ReplicaPosition {
     /// The response times of the replica and of its primary, in seconds.
     replies: Option<(f64, f64)>,
     delayed_fsyncs: Option<u64>,
+}
+
+impl Dated for ReplicaPosition {
+    fn at(&self) -> MonotonicTime {
+        self.at
+    }
 }
 
 impl ReplicaPosition {
@@ -76,7 +81,7 @@ pub(super) struct ReplicaProgress {
     /// The first poll that showed the link up.
     linked_at: MonotonicTime,
     /// The positions of the last 20 seconds, oldest first.
-    positions: VecDeque<ReplicaPosition>,
+    positions: Recent<ReplicaPosition>,
     /// The oldest sampled offset of the primary that the replica has not reached. It is copied here because the primary's series drops old
     /// samples.
     first_missing: Option<OffsetSample>,
@@ -93,10 +98,7 @@ impl ReplicaProgress {
     pub(super) fn update(&mut self, now: ReplicaPosition, age: f64, primary: &OffsetSeries) -> LagDetails {
         self.follow_history(&now, primary);
         let previous = self.positions.back().copied();
-        while self.positions.get(1).is_some_and(|second| now.at.seconds_since(second.at) >= WINDOW_SECONDS) {
-            self.positions.pop_front();
-        }
-        self.positions.push_back(now);
+        self.positions.push_covering(now, WINDOW_SECONDS);
         let first = self.positions[0];
 
         let was_missing = self.first_missing.filter(|sample| sample.offset > now.applied);

@@ -3,10 +3,9 @@
 //! Each phase of a full sync has its own counter of work. The elapsed time of a phase is not used, because it also grows while the process
 //! hangs.
 
-use std::collections::VecDeque;
-
 use super::facts::Pace;
 use crate::counters::measure_growth;
+use crate::recent::Recent;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::replying_node::Node;
 use rce_cluster::model::time::MonotonicTime;
@@ -60,7 +59,7 @@ struct WorkReading {
 struct RunningPhase {
     phase: SyncPhase,
     /// The values of the phase's counter, each with the first poll that showed it, oldest first.
-    values: VecDeque<(MonotonicTime, u64)>,
+    values: Recent<(MonotonicTime, u64)>,
     /// Whether the polls have shown the phase begin, or its counter grow.
     has_advanced: bool,
 }
@@ -103,7 +102,7 @@ impl SyncHistory {
                     None => !may_have_missed_start(last, member),
                 };
                 let has_advanced = is_step_forward && work.reported_pause <= work.max_pause;
-                RunningPhase { phase: work.phase, values: VecDeque::new(), has_advanced }
+                RunningPhase { phase: work.phase, values: Recent::default(), has_advanced }
             }
         };
         running.add_value(work.done.unwrap_or(0), now);
@@ -128,10 +127,7 @@ impl RunningPhase {
             None => {}
         }
 
-        while self.values.get(1).is_some_and(|(second, _)| now.seconds_since(*second) >= RATE_SECONDS) {
-            self.values.pop_front();
-        }
-        self.values.push_back((now, done));
+        self.values.push_covering((now, done), RATE_SECONDS);
     }
 
     fn measure_pace(&self, work: &WorkReading, now: MonotonicTime) -> Option<Pace> {
@@ -149,12 +145,12 @@ impl RunningPhase {
     }
 
     fn estimate_seconds_left(&self, work: &WorkReading) -> Option<f64> {
-        let (first_at, first) = *self.values.front()?;
-        let (last_at, last) = *self.values.back()?;
+        let (_, first) = *self.values.front()?;
+        let (_, last) = *self.values.back()?;
         let growth = measure_growth(last, first).filter(|growth| *growth > 0)?;
 
         let left = work.total?.saturating_sub(last);
-        Some(left as f64 / growth as f64 * last_at.seconds_since(first_at))
+        Some(left as f64 / growth as f64 * self.values.span_seconds())
     }
 }
 

@@ -1,12 +1,13 @@
 //! The usual load of a node, against which a fall of its requests is judged. It is learned only while the node serves its requests, so a
 //! fault never becomes normal by lasting. The impact of a fault is not computed from it, but from `rate_before_fault`.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
 use super::facts::RequestRates;
+use crate::recent::Recent;
 use crate::statistics::lower_median;
 use rce_cluster::model::command_kinds::CommandName;
 use rce_cluster::model::time::MonotonicTime;
@@ -86,14 +87,14 @@ pub(super) struct Baseline {
     /// The time of the last measurement that was learned from.
     pub(super) learned_at: Option<MonotonicTime>,
     /// Oldest first.
-    levels: VecDeque<(MonotonicTime, Level)>,
+    levels: Recent<(MonotonicTime, Level)>,
     /// The commands that have worked, with their last successful calls per second.
     pub(super) commands: BTreeMap<CommandName, f32>,
     /// The old errors, by their code. Only state files of version 0.4.0 fill this map.
     old_errors: BTreeMap<Box<str>, OldCode>,
     /// For each period of ten minutes, its start and the lowest usual rate of successful requests in it. Oldest first.
     #[serde(default)]
-    lowest: VecDeque<(MonotonicTime, f64)>,
+    lowest: Recent<(MonotonicTime, f64)>,
 }
 
 impl Baseline {
@@ -145,12 +146,11 @@ impl Baseline {
             return;
         }
 
-        self.levels.push_back((now, level));
-        self.levels.drain(..self.levels.len().saturating_sub(MAX_LEVELS));
+        self.levels.push_limited((now, level), MAX_LEVELS);
         if !self.is_learning(now)
             && let Some(usual) = self.usual()
         {
-            self.add_lowest(usual.successful, now);
+            self.lowest.add_to_period(now, usual.successful, LOWEST_SECONDS, MAX_LOWEST);
         }
 
         let mut commands = std::mem::take(&mut self.commands);
@@ -204,17 +204,10 @@ impl Baseline {
         Some(self.levels.iter().take(certain.max(1)).map(|(_, level)| level))
     }
 
-    fn add_lowest(&mut self, successful: f64, now: MonotonicTime) {
-        match self.lowest.back_mut().filter(|(since, _)| now.seconds_since(*since) < LOWEST_SECONDS) {
-            Some((_, lowest)) => *lowest = lowest.min(successful),
-            None => self.lowest.push_back((now, successful)),
-        }
-        self.lowest.drain(..self.lowest.len().saturating_sub(MAX_LOWEST));
-    }
-
     /// The lowest usual rate of successful requests in the last hour. A job that runs for less than an hour does not raise this rate.
     pub(super) fn find_lowest(&self) -> Option<f64> {
-        Some(self.lowest.iter().map(|(_, lowest)| *lowest).fold(self.usual()?.successful, f64::min))
+        let usual = self.usual()?.successful;
+        Some(self.lowest.lowest().map_or(usual, |lowest| lowest.min(usual)))
     }
 
     /// Whether the load was measured for an hour.
