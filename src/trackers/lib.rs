@@ -23,6 +23,7 @@ pub mod requests;
 mod restarts;
 mod resume;
 pub mod rises;
+pub mod series_end;
 mod service_signs;
 pub mod settings;
 pub mod slots;

@@ -2,18 +2,15 @@
 //! so the polls between two closings may look healthy.
 
 use crate::recent::Recent;
+use crate::series_end::{SeriesEnd, measure_second_longest_pause};
 use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::time::MonotonicTime;
 
 /// Seconds for which a closed link is remembered.
 const WINDOW_SECONDS: f64 = 900.0;
 
-/// A series of closed links ends when this multiple of its usual pause has passed without another closed link. For example, if a link was
-/// closed every 40 s, the series ends 60 s after the last closing.
-const PAUSE_FACTOR: f64 = 1.5;
-
-/// Seconds without a closing after which a series ends at the earliest.
-const MIN_SECONDS_TO_END: f64 = 30.0;
+/// When a series of closed links ends. For example, if a link was closed every 40 s, the series ends 60 s after the last closing.
+const END: SeriesEnd = SeriesEnd { factor: 1.5, min_seconds: 30.0, max_seconds: f64::INFINITY };
 
 /// Counts the bus links that a node has closed at `cluster-link-sendbuf-limit` since its start.
 pub fn count_closed_links(snapshot: &NodeSnapshot) -> Option<u64> {
@@ -48,22 +45,15 @@ impl ClosingSeries {
     pub(super) fn find_ongoing(&self, now: MonotonicTime) -> Option<ClosedLinks> {
         let (first_at, _) = *self.0.front()?;
         let (last_at, _) = *self.0.back()?;
-        let seconds_to_end =
-            self.measure_usual_pause().map_or(0.0, |pause| (pause * PAUSE_FACTOR).max(MIN_SECONDS_TO_END));
-        if now.seconds_since(last_at) > seconds_to_end {
+        let has_ended = match measure_second_longest_pause(self.0.iter().map(|(at, _)| *at)) {
+            Some(pause) => END.has_ended(last_at, pause, now),
+            None => now > last_at,
+        };
+        if has_ended {
             return None;
         }
 
         let count = self.0.iter().map(|(_, links)| *links).fold(0, u64::saturating_add);
         Some(ClosedLinks { count, seconds: now.seconds_since(first_at) })
-    }
-
-    /// The second longest time between two closings, in seconds. The longest one may only separate two bursts: closings after 0, 5,
-    /// 300 and 305 seconds do not mean that a third burst follows.
-    fn measure_usual_pause(&self) -> Option<f64> {
-        let pairs = self.0.iter().zip(self.0.iter().skip(1));
-        let mut pauses = Vec::from_iter(pairs.map(|((one, _), (next, _))| next.seconds_since(*one)));
-        pauses.sort_by(|one, other| other.total_cmp(one));
-        pauses.get(1).copied()
     }
 }

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 
 use crate::counters::Process;
 use crate::recent::Recent;
+use crate::series_end::SeriesEnd;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::time::MonotonicTime;
@@ -18,9 +19,9 @@ const STEP_SHARE: f64 = 0.005;
 /// Seconds for which a step is kept.
 const MAX_STEP_AGE: f64 = 3600.0;
 
-/// Seconds without a step after which the memory counts as standing still. Growth that has gone on for longer than this may pause for as
-/// long as it has lasted. For example, after 10 minutes of growth, a pause of up to 10 minutes does not end it.
-const MIN_PAUSE: f64 = 120.0;
+/// When the memory counts as standing still. Growth may pause for as long as it has lasted. For example, after 10 minutes of growth, a
+/// pause of up to 10 minutes does not end it.
+const END: SeriesEnd = SeriesEnd { factor: 1.0, min_seconds: 120.0, max_seconds: f64::INFINITY };
 
 /// A node counts as still filling if its used memory has grown by more than this factor. Its steps are then dropped, because the overhead
 /// of the allocator normally grows with the data.
@@ -119,8 +120,7 @@ impl GrowthSteps {
     fn measure(&self, reading: MemoryReading, now: MonotonicTime) -> Option<ResidentGrowth> {
         let (since, before) = *self.steps.front()?;
         let (last_at, _) = *self.steps.back()?;
-        let longest_pause = self.steps.span_seconds().max(MIN_PAUSE);
-        if self.steps.len() == 1 || now.seconds_since(last_at) > longest_pause {
+        if self.steps.len() == 1 || END.has_ended(last_at, self.steps.span_seconds(), now) {
             return None;
         }
 

@@ -12,6 +12,7 @@ use crate::checks::node_states::list_restarts;
 use crate::checks::prelude::*;
 use rce_cluster::model::time::MonotonicTime;
 use rce_trackers::failover::{Failover, HandoverRequests};
+use rce_trackers::series_end::SeriesEnd;
 
 const MIN_REQUESTS: u64 = 5;
 
@@ -24,10 +25,8 @@ const MIN_ROLE_CHANGES: usize = 2;
 /// Longest time between two requests of a series.
 const MAX_PAUSE: Duration = minutes(3);
 
-/// A series counts as stopped after no request for this many times the average gap between its requests.
-const MISSING_REQUESTS: u32 = 3;
-/// The shortest time without a request after which a series has stopped.
-const MIN_TIME_TO_END: Duration = seconds(30);
+/// When a series has stopped: after 30 s for one request every 4 s, and after 3 min for one a minute.
+const END: SeriesEnd = SeriesEnd { factor: 3.0, min_seconds: 30.0, max_seconds: MAX_PAUSE.as_secs_f64() };
 
 /// Longest time for which one request pauses the writes.
 const MAX_HANDOVER_TIME: Duration = seconds(10);
@@ -42,10 +41,9 @@ pub(in crate::checks) struct HandoverSeries<'a> {
 }
 
 impl HandoverSeries<'_> {
-    /// The time without a request after which the series counts as stopped: 30 s for one request every 4 s, 3 min for one a minute.
-    fn find_time_to_end(&self) -> Duration {
-        let usual_pause = self.last_at.duration_since(self.first_at).div_f64(self.requests as f64 - 1.0);
-        (usual_pause * MISSING_REQUESTS).clamp(MIN_TIME_TO_END, MAX_PAUSE)
+    fn has_ended(&self, now: MonotonicTime) -> bool {
+        let mean_pause = self.last_at.duration_since(self.first_at).div_f64(self.requests as f64 - 1.0);
+        END.has_ended(self.last_at, mean_pause.as_secs_f64(), now)
     }
 
     /// Whether a failover is one of these handovers. The roles can change one poll after their request.
@@ -59,7 +57,7 @@ impl HandoverSeries<'_> {
 /// The series whose requests still go on.
 pub(in crate::checks) fn list_current_series<'a>(context: &Context<'a>) -> Vec<HandoverSeries<'a>> {
     let mut all = list_handover_series(context);
-    all.retain(|series| context.view.polled_at.duration_since(series.last_at) <= series.find_time_to_end());
+    all.retain(|series| !series.has_ended(context.view.polled_at));
     all
 }
 

@@ -2,18 +2,16 @@
 
 use crate::checks::prelude::*;
 use rce_cluster::model::time::MonotonicTime;
+use rce_trackers::series_end::{SeriesEnd, measure_second_longest_pause};
 
-/// Seconds without an event after which a series has ended, at the earliest. It is less than the hold of `node_slow`.
-const MIN_QUIET: f64 = 40.0;
+/// When a series ends. `min_seconds` is less than the hold of `node_slow`.
+const END: SeriesEnd = SeriesEnd { factor: 2.0, min_seconds: 40.0, max_seconds: f64::INFINITY };
 
-/// Whether the time since the last event is much longer than the pauses between these `times`, which are oldest first. The time must exceed
-/// both 40 s and twice the second longest pause. For example, after pauses of 10, 30 and 90 s, the series has ended when no event has come
-/// for more than 60 s.
+/// Whether the time since the last event is much longer than the pauses between these `times`, which are oldest first. For example, after
+/// pauses of 10, 30 and 90 s, the series has ended when no event has come for more than 60 s.
 pub(in crate::checks) fn has_series_ended(context: &Context<'_>, times: &[MonotonicTime]) -> bool {
     let Some(last) = times.last() else { return true };
 
-    // The second longest pause counts, because the longest may lie between one stray event and a single burst.
-    let pauses = times.windows(2).map(|pair| pair[1].seconds_since(pair[0]));
-    let long_pause = pauses.sorted_by(f64::total_cmp).nth_back(1).unwrap_or(0.0);
-    context.view.polled_at.seconds_since(*last) > MIN_QUIET.max(2.0 * long_pause)
+    let pause = measure_second_longest_pause(times.iter().copied()).unwrap_or(0.0);
+    END.has_ended(*last, pause, context.view.polled_at)
 }
