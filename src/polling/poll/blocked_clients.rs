@@ -1,11 +1,9 @@
 //! Reads CLIENT LIST of primaries that may have paused writes, between the polls. Only the numbers of blocked clients are kept.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use tokio::task::JoinSet;
-
+use super::background_reads::BackgroundReads;
 use super::redirected_clients::list_clients;
 use crate::query::{Connector, NodeClient};
 use crate::system_clock;
@@ -35,16 +33,13 @@ type ListResult = Result<BlockedClients, ListFailure>;
 /// Counts the blocked clients of the primaries on which the last poll suspects a write pause.
 #[derive(Default)]
 pub(super) struct BlockedClientReader {
-    tasks: JoinSet<(NodeId, ListResult)>,
-    /// The nodes for which a task is running.
-    nodes: BTreeSet<NodeId>,
+    reads: BackgroundReads<NodeId, ListResult>,
 }
 
 impl BlockedClientReader {
     /// Adds to the history the lists that were read since the last call.
     pub(super) fn collect_results(&mut self, history: &mut History) {
-        while let Some(Ok((id, list))) = self.tasks.try_join_next() {
-            self.nodes.remove(&id);
+        for (id, list) in self.reads.collect() {
             history.add_blocked_clients(id, list);
         }
     }
@@ -53,10 +48,9 @@ impl BlockedClientReader {
     /// that `result` does not report yet.
     pub(super) async fn await_new_pause(&mut self, result: &PollResult, history: &mut History) -> bool {
         let mut is_new = false;
-        while let Some(Ok((id, list))) = self.tasks.join_next().await {
+        for (id, list) in self.reads.finish().await {
             let is_known = result.history.write_pauses.paused.contains_key(&id);
             is_new |= !is_known && list.is_ok_and(|clients| clients.paused > 0);
-            self.nodes.remove(&id);
             history.add_blocked_clients(id, list);
         }
         is_new
@@ -67,12 +61,12 @@ impl BlockedClientReader {
         let pauses = &result.history.write_pauses;
         let longest = MAX_WAIT.min(result.interval * 3 / 5);
         for owner in pauses.to_list.iter().filter_map(|id| result.view.member(*id)) {
-            if self.tasks.len() < MAX_LISTS && self.nodes.insert(owner.id) {
+            if self.reads.len() < MAX_LISTS && !self.reads.contains(&owner.id) {
                 let wait = if pauses.to_watch.contains(&owner.id) { longest } else { Duration::ZERO };
                 let owner = owner.clone();
                 let connector = Arc::clone(connector);
-                self.tasks
-                    .spawn(async move { (owner.id, read_blocked_clients(&owner, connector, wait).await) });
+                self.reads
+                    .start(owner.id, async move { read_blocked_clients(&owner, connector, wait).await });
             }
         }
     }

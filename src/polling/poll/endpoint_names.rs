@@ -3,8 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use tokio::task::JoinSet;
-
+use super::background_reads::BackgroundReads;
 use crate::dns::Resolver;
 use rce_cluster::model::address::Address;
 use rce_cluster::model::cluster_view::ClusterView;
@@ -15,19 +14,17 @@ const MAX_LOOKUPS: usize = 32;
 pub(super) struct EndpointNames {
     resolver: Arc<Resolver>,
     waiting: Vec<Arc<str>>,
-    lookups: JoinSet<(Arc<str>, bool)>,
+    lookups: BackgroundReads<Arc<str>, bool>,
 }
 
 impl EndpointNames {
     pub(super) fn new(resolver: Arc<Resolver>) -> Self {
-        Self { resolver, waiting: Vec::new(), lookups: JoinSet::new() }
+        Self { resolver, waiting: Vec::new(), lookups: BackgroundReads::default() }
     }
 
     /// Adds the finished lookups to `results`: for each name, whether it resolves.
     pub(super) fn collect_results(&mut self, results: &mut BTreeMap<Arc<str>, bool>) {
-        while let Some(result) = self.lookups.try_join_next() {
-            results.extend(result);
-        }
+        results.extend(self.lookups.collect());
     }
 
     /// Starts to resolve new names, and after a slow poll all of them.
@@ -48,10 +45,8 @@ impl EndpointNames {
             && let Some(name) = self.waiting.pop()
         {
             let resolver = Arc::clone(&self.resolver);
-            self.lookups.spawn(async move {
-                let resolves = resolver.resolve(&Address::new(&name, 0)).await.is_ok();
-                (name, resolves)
-            });
+            let address = Address::new(&name, 0);
+            self.lookups.start(name, async move { resolver.resolve(&address).await.is_ok() });
         }
     }
 }

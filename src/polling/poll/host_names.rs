@@ -7,9 +7,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::{StreamExt, stream};
-use tokio::task::JoinSet;
 
 use super::Poller;
+use super::background_reads::BackgroundReads;
 use crate::config::Cluster;
 use crate::dns::Resolver;
 use rce_analysis::history::History;
@@ -29,8 +29,8 @@ const LAST_PAUSE: Duration = Duration::from_secs(1800);
 /// The names of addresses. An address is missing if no DNS server replied.
 type NamesByAddress = BTreeMap<IpAddr, Vec<String>>;
 
-/// The nodes that were looked up, and the names of their addresses.
-type Found = (Vec<(NodeId, IpAddr)>, NamesByAddress);
+/// The nodes of one lookup, with their addresses.
+type DueNodes = Vec<(NodeId, IpAddr)>;
 
 /// When the address of a node is looked up next, and the pause after that.
 #[derive(Clone, Copy)]
@@ -44,8 +44,8 @@ pub(super) struct HostNameReader {
     resolver: Arc<Resolver>,
     cluster: Arc<Cluster>,
     next: BTreeMap<NodeId, NextLookup>,
-    /// The running lookup. There is at most one task, for all nodes that were due.
-    task: JoinSet<Found>,
+    /// The running lookup. There is at most one, for all nodes that were due.
+    lookup: BackgroundReads<DueNodes, NamesByAddress>,
     /// How long a poll waits for the lookups. With `None` it does not wait, and a later poll gets the names.
     wait_limit: Option<Duration>,
 }
@@ -60,13 +60,19 @@ impl Poller {
 
 impl HostNameReader {
     pub(super) fn new(resolver: Arc<Resolver>, cluster: Arc<Cluster>) -> Self {
-        Self { resolver, cluster, next: BTreeMap::new(), task: JoinSet::new(), wait_limit: None }
+        Self {
+            resolver,
+            cluster,
+            next: BTreeMap::new(),
+            lookup: BackgroundReads::default(),
+            wait_limit: None,
+        }
     }
 
     /// Adds to the history the names that were found since the last call.
     pub(super) fn collect_results(&mut self, history: &mut History) {
-        if let Some(Ok(found)) = self.task.try_join_next() {
-            add_names(found, history);
+        for (nodes, names) in self.lookup.collect() {
+            add_names(nodes, &names, history);
         }
     }
 
@@ -75,14 +81,14 @@ impl HostNameReader {
     pub(super) async fn await_names(&mut self, view: &ClusterView, history: &mut History) {
         let Some(limit) = self.wait_limit else { return };
         self.look_up_due(view);
-        if let Ok(Some(Ok(found))) = tokio::time::timeout(limit, self.task.join_next()).await {
-            add_names(found, history);
+        for (nodes, names) in tokio::time::timeout(limit, self.lookup.finish()).await.unwrap_or_default() {
+            add_names(nodes, &names, history);
         }
     }
 
     /// Starts to look up the nodes that are due, unless the last lookups still run.
     pub(super) fn look_up_due(&mut self, view: &ClusterView) {
-        if !self.task.is_empty() || !self.cluster.name_lookups {
+        if !self.lookup.is_empty() || !self.cluster.name_lookups {
             return;
         }
 
@@ -112,14 +118,14 @@ impl HostNameReader {
             let cluster = Arc::clone(&self.cluster);
             let addresses =
                 due.iter().map(|(id, ip)| (*ip, view.member(*id).is_none_or(Member::is_up))).collect();
-            self.task.spawn(async move {
-                (due, find_names(&resolver, addresses, &cluster.service.seed_hosts).await)
+            self.lookup.start(due, async move {
+                find_names(&resolver, addresses, &cluster.service.seed_hosts).await
             });
         }
     }
 }
 
-fn add_names((nodes, names): Found, history: &mut History) {
+fn add_names(nodes: DueNodes, names: &NamesByAddress, history: &mut History) {
     for (id, ip) in nodes {
         if let Some(names) = names.get(&ip) {
             history.add_host_names(id, names.clone());

@@ -3,8 +3,7 @@
 
 use std::sync::Arc;
 
-use tokio::task::JoinSet;
-
+use super::background_reads::BackgroundReads;
 use crate::query::{Connector, NodeClient};
 use rce_analysis::history::History;
 use rce_analysis::poll_result::PollResult;
@@ -30,13 +29,13 @@ const MAX_NOTES: usize = 3;
 /// failover.
 #[derive(Default)]
 pub(super) struct ClientListReader {
-    tasks: JoinSet<(NodeId, ClientListResult)>,
+    reads: BackgroundReads<NodeId, ClientListResult>,
 }
 
 impl ClientListReader {
     /// Adds to the history the clients that were read since the last call.
     pub(super) fn collect_results(&mut self, history: &mut History) {
-        while let Some(Ok((old_primary, clients))) = self.tasks.try_join_next() {
+        for (old_primary, clients) in self.reads.collect() {
             history.add_redirected_clients(old_primary, clients);
         }
     }
@@ -44,7 +43,7 @@ impl ClientListReader {
     /// Starts to query the previous primaries that still get the commands of their shard.
     pub(super) fn read_old_primaries(&mut self, result: &PollResult, connector: &Arc<Connector>) {
         let mut enabled = result.check_results.iter();
-        if !self.tasks.is_empty()
+        if !self.reads.is_empty()
             || !enabled.any(|it| it.check.inputs.extra_query == Some(ExtraQuery::RedirectedClients))
         {
             return;
@@ -55,7 +54,7 @@ impl ClientListReader {
             if is_due && let Some(old) = result.view.member(traffic.old_primary) {
                 let old = old.clone();
                 let connector = Arc::clone(connector);
-                self.tasks.spawn(async move { (old.id, read_clients(&old, connector).await) });
+                self.reads.start(old.id, async move { read_clients(&old, connector).await });
             }
         }
     }

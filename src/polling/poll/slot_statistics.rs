@@ -6,9 +6,9 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures_util::{StreamExt, stream};
-use tokio::task::JoinSet;
 use tokio::time::sleep;
 
+use super::background_reads::BackgroundReads;
 use crate::query::{Connector, NodeClient};
 use crate::schedule::Schedule;
 use crate::system_clock::now;
@@ -32,7 +32,7 @@ pub(super) type StatisticsByNode = BTreeMap<Target, Vec<SlotStat>>;
 pub(crate) type HotSlots = BTreeMap<Target, Vec<HotSlot>>;
 
 pub(super) struct HotSlotReader {
-    tasks: JoinSet<(Target, Vec<HotSlot>)>,
+    reads: BackgroundReads<Target, Vec<HotSlot>>,
     interval: Duration,
     connector: Arc<Connector>,
 }
@@ -40,14 +40,12 @@ pub(super) struct HotSlotReader {
 impl HotSlotReader {
     /// A reader that reads the statistics of each busy node once per `interval`.
     pub(super) fn new(interval: Duration, connector: Arc<Connector>) -> Self {
-        Self { tasks: JoinSet::new(), interval, connector }
+        Self { reads: BackgroundReads::default(), interval, connector }
     }
 
     /// Adds to `hot_slots` the results that have arrived since the last call.
     pub(super) fn collect_results(&mut self, hot_slots: &mut HotSlots) {
-        while let Some(result) = self.tasks.try_join_next() {
-            hot_slots.extend(result);
-        }
+        hot_slots.extend(self.reads.collect());
     }
 
     /// Starts to read the statistics of the nodes that are busy in this poll, if they are due. Drops those of the others.
@@ -60,12 +58,13 @@ impl HotSlotReader {
         let busy = find_busy_nodes(result);
         known.retain(|target, _| busy.contains(target));
 
-        let is_idle = self.tasks.is_empty();
+        let is_idle = self.reads.is_empty();
         for target in busy {
             let node = schedule.node(&target);
             if is_idle && node.next_hot_slots <= now() {
                 node.next_hot_slots = now().plus(self.interval);
-                self.tasks.spawn(read_hot_slots(NodeClient::new(target, Arc::clone(&self.connector))));
+                let client = NodeClient::new(target.clone(), Arc::clone(&self.connector));
+                self.reads.start(target, read_hot_slots(client));
             }
         }
     }
@@ -82,16 +81,13 @@ fn find_busy_nodes(result: &PollResult) -> Vec<Target> {
 
 /// Finds the hot slots of a node by comparing two readings of its slot statistics. The list is empty if the node has no statistics or does
 /// not reply.
-async fn read_hot_slots(mut client: NodeClient) -> (Target, Vec<HotSlot>) {
+async fn read_hot_slots(mut client: NodeClient) -> Vec<HotSlot> {
     let started = Instant::now();
-    let mut hot = Vec::new();
-    if let Ok(Some(first)) = client.query_slot_statistics().await {
-        sleep(TIME_BETWEEN_READINGS).await;
-        if let Ok(Some(last)) = client.query_slot_statistics().await {
-            hot = find_hot_slots(&first, &last, started.elapsed().as_secs_f64());
-        }
-    }
-    (client.target().clone(), hot)
+    let Ok(Some(first)) = client.query_slot_statistics().await else { return Vec::new() };
+
+    sleep(TIME_BETWEEN_READINGS).await;
+    let Ok(Some(last)) = client.query_slot_statistics().await else { return Vec::new() };
+    find_hot_slots(&first, &last, started.elapsed().as_secs_f64())
 }
 
 /// Reads the statistics of all reachable primaries that have any.

@@ -9,8 +9,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use tokio::task::JoinSet;
 
+use super::background_reads::BackgroundReads;
 use super::nodes::Nodes;
 use crate::query::NodeClient;
 use crate::schedule::RETRY_AFTER_REFUSAL;
@@ -35,7 +35,7 @@ const MAX_LOGS: usize = 64;
 pub(super) struct SlowLogReader {
     /// Whether the caller polls only a few times. It then has no use for the counter of slow commands, so no refusal is risked for it.
     pub(super) is_single_run: bool,
-    tasks: JoinSet<(NodeId, SlowLog)>,
+    reads: BackgroundReads<NodeId, SlowLog>,
     /// The nodes whose slow logs are due, and must be read on the connection of the polls.
     queued: BTreeMap<Target, Member>,
     /// When each node last refused SLOWLOG GET.
@@ -45,7 +45,7 @@ pub(super) struct SlowLogReader {
 impl SlowLogReader {
     /// Adds to the history the slow logs that were read since the last call.
     pub(super) fn collect_results(&mut self, history: &mut History) {
-        while let Some(Ok((id, log))) = self.tasks.try_join_next() {
+        for (id, log) in self.reads.collect() {
             self.add_result(id, log, history);
         }
     }
@@ -53,7 +53,7 @@ impl SlowLogReader {
     /// Waits for the slow logs that are being read, and adds them to the history. Returns whether any of them has entries.
     pub(super) async fn await_entries(&mut self, history: &mut History) -> bool {
         let mut has_entries = false;
-        while let Some(Ok((id, log))) = self.tasks.join_next().await {
+        for (id, log) in self.reads.finish().await {
             has_entries |= log.as_ref().is_ok_and(|entries| !entries.is_empty());
             self.add_result(id, log, history);
         }
@@ -73,7 +73,7 @@ impl SlowLogReader {
 
         let has_own_user = nodes.connector.cluster.credentials.username.is_some();
         let due = self.list_due(result, has_own_user);
-        for member in due.into_iter().take(MAX_LOGS.saturating_sub(self.tasks.len())).cloned() {
+        for member in due.into_iter().take(MAX_LOGS.saturating_sub(self.reads.len())).cloned() {
             let Some(target) = member.replies_at().cloned() else { continue };
             let is_short_of_places =
                 nodes.clients.get(&target).is_some_and(|it| it.idle.lock().is_short_of_places);
@@ -82,7 +82,7 @@ impl SlowLogReader {
                 self.queued.insert(target, member);
             } else {
                 let mut client = NodeClient::new(target, Arc::clone(&nodes.connector));
-                self.tasks.spawn(async move { (member.id, read_slow_log(&member, &mut client).await) });
+                self.reads.start(member.id, async move { read_slow_log(&member, &mut client).await });
             }
         }
     }
@@ -104,8 +104,8 @@ impl SlowLogReader {
             });
         }
 
-        for result in join_all(queries).await {
-            self.tasks.spawn(std::future::ready(result));
+        for (id, log) in join_all(queries).await {
+            self.reads.start(id, std::future::ready(log));
         }
     }
 
@@ -135,7 +135,7 @@ impl SlowLogReader {
             }
         }
 
-        let is_answer_coming = !due.is_empty() || !self.tasks.is_empty();
+        let is_answer_coming = !due.is_empty() || !self.reads.is_empty();
         if self.is_single_run || is_answer_coming || self.refused_at.values().any(is_recent) {
             return due;
         }
