@@ -3,6 +3,8 @@
 
 use std::time::Duration;
 
+use time::UtcDateTime;
+
 /// The time between polls, unless the configuration sets another.
 pub const DEFAULT_POLL_INTERVAL: Duration = Duration::from_secs(5);
 
@@ -81,15 +83,16 @@ impl WallTime {
     }
 
     /// Formats the time in UTC with milliseconds, according to RFC 3339: `2026-11-22T17:51:29.448Z`. Unix time has no
-    /// leap seconds.
+    /// leap seconds. A time after the year 9999 is shown as the end of that year.
     pub fn to_rfc3339(self) -> String {
-        let seconds = self.0 / 1_000_000;
-        let (year, month, day) = date_from_days(seconds / 86_400);
-        let hour = seconds / 3600 % 24;
-        let minute = seconds / 60 % 60;
-        let second = seconds % 60;
-        let millisecond = self.0 / 1000 % 1000;
-        format!("{year:04}-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}.{millisecond:03}Z")
+        let utc =
+            UtcDateTime::from_unix_timestamp_nanos(i128::from(self.0) * 1000).unwrap_or(UtcDateTime::MAX);
+        let (year, month, day) = utc.to_calendar_date();
+        let (hour, minute, second, millisecond) = utc.as_hms_milli();
+        format!(
+            "{year:04}-{:02}-{day:02}T{hour:02}:{minute:02}:{second:02}.{millisecond:03}Z",
+            u8::from(month)
+        )
     }
 
     /// Formats the date and the time of day in UTC: `2026-11-22` and `17:51:29`.
@@ -145,28 +148,6 @@ fn seconds_between(earlier: u64, later: u64) -> f64 {
     (later as i64).wrapping_sub(earlier as i64) as f64 / 1e6
 }
 
-/// Converts days since 1970-01-01 to year, month and day in the Gregorian calendar.
-fn date_from_days(days: u64) -> (u64, u64, u64) {
-    // If a year begins on 1 March, the leap day is its last day. Any 400 of these years have the same number of days.
-    const CYCLE: u64 = 146_097;
-    const MARCH_OF_YEAR_0: u64 = 719_468;
-
-    let days = days + MARCH_OF_YEAR_0;
-    let cycle = days / CYCLE;
-    let day = days % CYCLE;
-
-    // Subtracting the leap days before `day` makes all years 365 days long. Every 4th year has a leap day, except every 100th year that
-    // is not a 400th.
-    let year = (day - day / 1460 + day / 36_524 - day / (CYCLE - 1)) / 365;
-    let day = day - (365 * year + year / 4 - year / 100);
-
-    // From March on, the lengths of months repeat: 31, 30, 31, 30, 31 days, which is 153 days in five months.
-    let month = (5 * day + 2) / 153;
-    let day = day - (153 * month + 2) / 5 + 1;
-    let (month, january_or_february) = if month < 10 { (month + 3, 0) } else { (month - 9, 1) };
-    (400 * cycle + year + january_or_february, month, day)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -181,11 +162,10 @@ mod tests {
             (4_107_542_399_000_000, "2100-02-28T23:59:59.000Z"),
             (4_107_542_400_000_000, "2100-03-01T00:00:00.000Z"),
             (253_402_300_799_999_000, "9999-12-31T23:59:59.999Z"),
+            (u64::MAX, "9999-12-31T23:59:59.999Z"),
         ] {
             assert_eq!(WallTime(microseconds).to_rfc3339(), expected);
         }
-
-        assert!(WallTime(u64::MAX).to_rfc3339().ends_with(".551Z"));
     }
 
     #[test]
@@ -201,34 +181,5 @@ mod tests {
         }
 
         assert_eq!(WallClock::ahead_by(-1).to_wall_time(MonotonicTime(0)), WallTime(0));
-    }
-
-    /// Compares two cycles of 400 years with counting day by day.
-    #[test]
-    fn converts_each_day_of_the_calendar() {
-        let mut year = 1970;
-        let mut month = 1;
-        let mut day = 1;
-
-        for days in 0..2 * 146_097 {
-            assert_eq!(date_from_days(days), (year, month, day), "day {days}");
-
-            let is_leap_year = year % 4 == 0 && (year % 100 != 0 || year % 400 == 0);
-            let last_day = match month {
-                2 => 28 + u64::from(is_leap_year),
-                4 | 6 | 9 | 11 => 30,
-                _ => 31,
-            };
-
-            day += 1;
-            if day > last_day {
-                day = 1;
-                month += 1;
-            }
-            if month > 12 {
-                month = 1;
-                year += 1;
-            }
-        }
     }
 }
