@@ -19,6 +19,7 @@ use std::collections::BTreeMap;
 
 use super::bus_counters::BusCounter;
 use super::counter_rates::{Counter, CounterRates};
+use super::per_node::PerProcess;
 use super::previous_poll::PreviousPoll;
 use absent_peers::AbsentPeers;
 use closed_links::ClosingSeries;
@@ -55,9 +56,9 @@ pub struct BusQueue {
     pub is_undecided: bool,
 }
 
-/// The signs of full send buffers, for each node that has shown a sign.
+/// The signs of full send buffers on each node.
 #[derive(Clone, Debug, Default)]
-pub(super) struct BusQueueTracker(BTreeMap<NodeId, QueueSigns>);
+pub(super) struct BusQueueTracker(PerProcess<QueueSigns>);
 
 #[derive(Clone, Debug, Default)]
 struct QueueSigns {
@@ -74,23 +75,11 @@ impl BusQueueTracker {
         previous: &PreviousPoll,
         rates: &[CounterRates],
     ) -> BTreeMap<NodeId, BusQueue> {
-        self.0.retain(|id, _| view.member(*id).is_some());
-
         let absent = AbsentPeers::new(view, previous.view.as_deref());
-        let mut queues = BTreeMap::new();
-        for node in view.replying_nodes() {
-            let id = node.member.id;
-            let mut signs = self.0.remove(&id).unwrap_or_default();
+        self.0.update(view, |signs, node| {
             let queue = signs.update(view, previous, node, &rates[node.index], &absent);
-
-            if !signs.is_empty() {
-                self.0.insert(id, signs);
-            }
-            if queue != BusQueue::default() {
-                queues.insert(id, queue);
-            }
-        }
-        queues
+            (queue != BusQueue::default()).then_some(queue)
+        })
     }
 }
 
@@ -144,9 +133,5 @@ impl QueueSigns {
             is_for_absent_peer,
             is_undecided: may_have_messages || self.growth.is_some_and(|growth| growth.is_undecided(now)),
         }
-    }
-
-    fn is_empty(&self) -> bool {
-        self.growth.is_none() && self.late_pings.is_none() && self.closings.is_empty()
     }
 }

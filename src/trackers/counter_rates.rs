@@ -3,10 +3,11 @@
 //! `gossip_rate_high`, `load_imbalanced` and
 //! `redirect_storm`.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use super::bus_counters::{BusCounts, BusRates};
 use super::counters::{Readings, Window};
+use super::per_node::PerNode;
 use super::{MIN_RATE_WINDOW, RATE_WINDOW};
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
@@ -46,7 +47,7 @@ impl Counts {
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct CounterRateTracker {
-    counters: BTreeMap<NodeId, Readings<(Counts, Option<BusCounts>)>>,
+    counters: PerNode<Readings<(Counts, Option<BusCounts>)>>,
     /// The nodes that have no rates, because their counters were reset a moment ago.
     pub(super) reset_nodes: BTreeSet<NodeId>,
 }
@@ -55,7 +56,7 @@ impl CounterRateTracker {
     /// Adds a view and returns the rates of each member, by its index. A node that does not reply has none.
     pub(super) fn update(&mut self, view: &ClusterView) -> Vec<CounterRates> {
         if self.counters.len() > view.members.len() {
-            self.counters.retain(|id, _| view.member(*id).is_some());
+            self.counters.forget_departed(view);
         }
 
         let were_reset = std::mem::take(&mut self.reset_nodes);

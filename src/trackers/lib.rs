@@ -16,6 +16,8 @@ pub mod membership;
 pub mod memory;
 pub mod migrations;
 pub mod node_states;
+mod node_trackers;
+mod per_node;
 pub mod previous_poll;
 mod recent;
 pub mod replication;
@@ -52,11 +54,11 @@ use failover::{
 use forecasts::ForecastTracker;
 use load::{LoadTracker, SeriesTracker};
 use membership::{ForgottenNodes, SeparateClusters};
-use memory::{
-    DefragmentationTracker, FullestSlotTracker, HitRateTracker, KeySizeTracker, ResidentGrowthTracker,
-};
+use memory::{FullestSlotTracker, HitRateTracker, KeySizeTracker};
 use migrations::{MigrateTracker, MigrationTracker, SlotTransferTracker, update_statuses};
 use node_states::{NodeStateTracker, WorkFacts};
+use node_trackers::NodeTrackers;
+use per_node::PerNode;
 use previous_poll::{LastReplies, PreviousPoll};
 use rce_cluster::model::check_limits::Limits;
 use rce_cluster::model::cluster_nodes::NodeId;
@@ -92,8 +94,8 @@ pub const MAX_POLL_INTERVALS: u32 = 3;
 pub struct Trackers {
     topology: TopologyTracker,
     node_states: NodeStateTracker,
-    key_histories: BTreeMap<NodeId, KeyHistory>,
-    orphaned_keys: BTreeMap<NodeId, OrphanedKeys>,
+    key_histories: PerNode<KeyHistory>,
+    orphaned_keys: PerNode<OrphanedKeys>,
     data_loss: DataLossTracker,
     moves: MoveTracker,
     migration_progress: MigrationTracker,
@@ -154,9 +156,7 @@ pub struct Trackers {
     #[serde(skip)]
     fullest_slots: FullestSlotTracker,
     #[serde(skip)]
-    defragmentation: DefragmentationTracker,
-    #[serde(skip)]
-    resident_growth: ResidentGrowthTracker,
+    node_trackers: NodeTrackers,
     #[serde(skip)]
     replication: ReplicationTracker,
     #[serde(skip)]
@@ -313,8 +313,8 @@ impl Trackers {
             transfers,
             reshards: Arc::clone(&self.slot_transfers.reshards),
             transfer_totals: self.slot_transfers.totals,
-            key_histories: self.key_histories.clone(),
-            orphaned_keys: self.orphaned_keys.clone(),
+            key_histories: BTreeMap::clone(&self.key_histories),
+            orphaned_keys: BTreeMap::clone(&self.orphaned_keys),
             moved_losses,
             data_losses,
             nodes_to_count: nodes_with_moves
@@ -324,8 +324,7 @@ impl Trackers {
                 .chain(heirs_of_orphans)
                 .collect(),
             fullest_slots,
-            defragmentation: self.defragmentation.update(view),
-            resident_growth: self.resident_growth.update(view),
+            node_results: self.node_trackers.update(view),
             sizes_of_keys_with_ttl: self.key_sizes.update(view),
             flushes,
             bus_queues: self.bus_queues.update(view, previous, &counter_rates),
@@ -356,7 +355,7 @@ impl Trackers {
                 client_writes: self.client_writes.clone(),
                 kept_keys,
                 separate_clusters: Arc::clone(&self.separate_clusters.seen_at),
-                enlarged_buffers: self.settings.enlarged_buffers.clone(),
+                enlarged_buffers: BTreeMap::clone(&self.settings.enlarged_buffers),
                 healthy_rates: self.healthy_rates.seen_at,
             },
             // `History` fills in these three fields.

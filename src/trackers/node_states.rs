@@ -33,6 +33,7 @@ use super::data_loss::{
     ClientWrites, CopyTimes, LastWrites, LostWrites, Replicated, ReplicatedMark, RollbackTracker,
     WriteHistory, update_last_writes,
 };
+use super::per_node::PerNode;
 use super::replication::{LinkHistory, SyncHistory, SyncProgress, UnstableLink};
 use super::settings::{EMERGENCY_VALUES, Outages};
 pub use claims::Claim;
@@ -59,7 +60,7 @@ const MAX_READING_DELAY: f64 = 120.0;
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct NodeStateTracker {
-    nodes: BTreeMap<NodeId, NodeState>,
+    nodes: PerNode<NodeState>,
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -205,9 +206,7 @@ impl NodeStateTracker {
         facts: &WorkFacts<'_>,
         writes: &ClientWrites,
     ) -> NodeStates {
-        self.nodes.retain(|id, _| view.member(*id).is_some());
-        for member in &view.members {
-            let node = self.nodes.entry(member.id).or_default();
+        self.nodes.update(view, |node, member| {
             update_last_writes(&mut node.last_writes, member, view, writes);
             node.work.update(view, member, facts);
             node.update_lost_writes(view, member);
@@ -233,7 +232,7 @@ impl NodeStateTracker {
                 node.update_persistence(snapshot, view.polled_at);
                 node.update_settings(member, outages, view.polled_at);
             }
-        }
+        });
 
         self.update_directions(view, resolved_names);
         self.list_states(view)
@@ -260,7 +259,7 @@ impl NodeStateTracker {
 
     fn list_states(&self, view: &ClusterView) -> NodeStates {
         let mut states = NodeStates::default();
-        for (id, node) in &self.nodes {
+        for (id, node) in self.nodes.iter() {
             states.state_failures.extend(node.state_failure.map(|failure| (*id, failure)));
             match node.last_save {
                 LastSave::NeverSucceeded => {}

@@ -3,13 +3,12 @@
 
 mod watched_process;
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use rce_cluster::model::cluster_nodes::NodeId;
+use super::per_node::PerNode;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::event_log::Event;
 use rce_cluster::model::event_log::restart::Restart;
@@ -23,7 +22,7 @@ const MAX_RESTARTS: usize = 256;
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct RestartTracker {
-    processes: BTreeMap<NodeId, WatchedProcess>,
+    processes: PerNode<WatchedProcess>,
     /// The restarts of the last 24 hours, oldest first.
     pub(super) all: Arc<Vec<Restart>>,
     #[serde(skip)]
@@ -46,7 +45,7 @@ impl RestartTracker {
         }
 
         if !view.members.is_empty() {
-            self.processes.retain(|id, _| view.member(*id).is_some());
+            self.processes.forget_departed(view);
         }
 
         let is_old = |restart: &Restart| view.polled_at.seconds_since(restart.seen_at) >= MAX_RESTART_AGE;

@@ -12,9 +12,10 @@ use super::data_loss::{
 use super::failover::{ChangeTotals, FailedHandovers, Failover, FailoverTraffic, HandoverRequests};
 use super::forecasts::{Forecast, NodeBuffer};
 use super::load::{HotSlot, NodeLoad, ShardSeries};
-use super::memory::{Defragmentation, FullestSlot, HitRate, ResidentGrowth};
+use super::memory::{FullestSlot, HitRate};
 use super::migrations::{CallsByMigration, Reshard, SlotTransfer, TransferTotals};
 use super::node_states::{NodeStates, StateFailure};
+use super::node_trackers::NodeResults;
 use super::replication::{FullSyncs, LagDetails, ReplicationLag};
 use super::requests::{NodeRequests, OwnerRate, WritePauses};
 use super::slots::{ServiceRecord, SlotConflicts};
@@ -140,10 +141,8 @@ pub struct HistorySummary {
     pub new_connections: BTreeMap<NodeId, NewConnections>,
     /// The slot with most keys of each owner of slots, where that is known.
     pub fullest_slots: BTreeMap<NodeId, FullestSlot>,
-    /// The recent work of active defragmentation, on the nodes that use it.
-    pub defragmentation: BTreeMap<NodeId, Defragmentation>,
-    /// The nodes with a `maxmemory` whose resident memory grows, although their used memory does not.
-    pub resident_growth: BTreeMap<NodeId, ResidentGrowth>,
+    /// The results of the trackers that look at each node alone.
+    pub node_results: NodeResults,
     /// An upper bound for the mean size of a key with a TTL, in bytes, for each node with a `volatile-*` policy where it is known.
     pub sizes_of_keys_with_ttl: BTreeMap<NodeId, f64>,
     /// Whether the polls are read from captures, so that no further poll can follow.

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use itertools::Itertools;
 use serde::{Deserialize, Serialize};
 
+use crate::per_node::PerNode;
 use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, HostName, Member, can_have_name, find_pod};
@@ -17,7 +18,7 @@ const MAX_LENGTH: usize = 253;
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct HostNameTracker {
-    names: BTreeMap<NodeId, Arc<str>>,
+    names: PerNode<Arc<str>>,
     /// The names that DNS lookups have returned for each node since the last poll. The list is empty if the address has no name.
     #[serde(skip)]
     found: BTreeMap<NodeId, Vec<String>>,

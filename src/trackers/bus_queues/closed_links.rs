@@ -37,10 +37,6 @@ impl ClosingSeries {
         self.0.forget_older(now, WINDOW_SECONDS);
     }
 
-    pub(super) fn is_empty(&self) -> bool {
-        self.0.is_empty()
-    }
-
     /// Returns the links that were closed lately; `None` unless this poll shows a closed link, or the series is expected to go on.
     pub(super) fn find_ongoing(&self, now: MonotonicTime) -> Option<ClosedLinks> {
         let (first_at, _) = *self.0.front()?;

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use crate::MIN_RATE_WINDOW;
 use crate::counters::{Continuity, Readings, Span, Window, count_growth};
+use crate::per_node::PerNode;
 use crate::recent::Recent;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::ClusterView;
@@ -53,14 +54,14 @@ struct ConnectionSeries {
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct NewConnectionTracker {
-    nodes: BTreeMap<NodeId, ConnectionSeries>,
+    nodes: PerNode<ConnectionSeries>,
 }
 
 impl NewConnectionTracker {
     /// Adds a view, and returns the summaries of the nodes to which a probe or the query has failed.
     pub(crate) fn update(&mut self, view: &ClusterView) -> BTreeMap<NodeId, NewConnections> {
         // A node that does not reply is forgotten once a peer flags it, because connection limits in its last reply do not explain that.
-        self.nodes.retain(|id, _| view.member(*id).is_some_and(|node| node.is_up() || node.flagged_by == 0));
+        self.nodes.keep_members(view, |node| node.is_up() || node.flagged_by == 0);
 
         let mut summaries = BTreeMap::new();
         for member in &view.members {

@@ -16,6 +16,7 @@ use super::flushes::facts::Flushes;
 use super::last_writes::Replicated;
 use super::lost_keys::facts::{DataLoss, MovedLoss};
 use super::position::Position;
+use crate::per_node::PerNode;
 use dataset::{Dataset, Start};
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
@@ -109,14 +110,14 @@ struct SinceApplied {
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct AbsenceTracker {
-    nodes: BTreeMap<NodeId, NodeCopy>,
+    nodes: PerNode<NodeCopy>,
 }
 
 impl AbsenceTracker {
     /// Adds a view. Returns the absences of the nodes that neither own slots nor receive the writes of an owner.
     pub(crate) fn update(&mut self, view: &ClusterView, facts: &LossFacts<'_>) -> BTreeMap<NodeId, Absence> {
         if !view.members.is_empty() {
-            self.nodes.retain(|id, _| view.member(*id).is_some());
+            self.nodes.forget_departed(view);
         }
 
         for member in &view.members {

@@ -3,12 +3,12 @@
 //!
 //! Every range of offsets is assumed to contain writes of clients, unless two replies of the primary prove that it has none.
 
-use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
+use crate::per_node::PerNode;
 use crate::previous_poll::PreviousPoll;
-use rce_cluster::model::cluster_nodes::{NodeId, Role};
+use rce_cluster::model::cluster_nodes::Role;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::node_snapshot::NodeSnapshot;
 
@@ -19,12 +19,12 @@ pub(super) const CHANGES: &str = "rdb_changes_since_last_save";
 /// replication id and a range of offsets.
 #[derive(Clone, Debug, Default)]
 pub struct ClientWrites {
-    without_writes: BTreeMap<NodeId, (Arc<str>, RangeInclusive<u64>)>,
+    without_writes: PerNode<(Arc<str>, RangeInclusive<u64>)>,
 }
 
 impl ClientWrites {
     pub(crate) fn update(&mut self, view: &ClusterView, previous: &PreviousPoll) {
-        self.without_writes.retain(|id, _| view.member(*id).is_some());
+        self.without_writes.forget_departed(view);
         for (member, before) in view.members.iter().zip(&previous.snapshots) {
             let Some((before, now)) = before.as_deref().zip(member.snapshot_with_info()) else { continue };
             let Some((id, new)) = find_offsets_without_writes(before, now) else { continue };

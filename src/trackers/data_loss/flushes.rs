@@ -15,6 +15,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::counters::{Process, Span, Totals, as_run_id};
+use crate::per_node::PerNode;
 use aof::AofState;
 use facts::{Flush, Flushes};
 use rce_cluster::model::cluster_nodes::NodeId;
@@ -82,8 +83,8 @@ struct NodeState {
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct FlushTracker {
-    nodes: BTreeMap<NodeId, NodeState>,
-    aofs: BTreeMap<NodeId, AofState>,
+    nodes: PerNode<NodeState>,
+    aofs: PerNode<AofState>,
     recent: Vec<Flush>,
     /// New events, until they are taken.
     #[serde(skip)]
@@ -93,8 +94,8 @@ pub(crate) struct FlushTracker {
 impl FlushTracker {
     /// Adds a view. `seconds` is the time for which a flush is kept.
     pub(crate) fn update(&mut self, view: &ClusterView, seconds: f64) -> Flushes {
-        self.nodes.retain(|id, _| view.member(*id).is_some());
-        self.aofs.retain(|id, _| view.member(*id).is_some());
+        self.nodes.forget_departed(view);
+        self.aofs.forget_departed(view);
         self.recent.retain(|flush| view.polled_at.seconds_since(flush.seen_at) < seconds);
         // A node that is loading is skipped, because it has only a part of its keys.
         for node in view.replying_nodes().filter(|node| !node.snapshot.is_loading()) {

@@ -21,6 +21,7 @@ use serde::{Deserialize, Serialize};
 use super::key_counts::{KeyCounts, LastingKeys, count_lasting_keys};
 use super::position::Position;
 use crate::counters::Process;
+use crate::per_node::PerNode;
 use crate::previous_poll::PreviousPoll;
 use continuity::LastReply;
 use facts::{DataLoss, KeyHistory, KeyLoss, LossCause};
@@ -327,11 +328,12 @@ fn keys_on_cut_off_replica(view: &ClusterView, primary: &Member, own: &NodeSnaps
 
 /// Updates the number of keys of each node, whatever its role. A primary that has lost its files, and the replicas that then
 /// copied it, show only their present keys, so the number before the loss is kept as evidence.
-pub(crate) fn update_key_histories(histories: &mut BTreeMap<NodeId, KeyHistory>, view: &ClusterView) {
-    histories.retain(|id, _| view.member(*id).is_some());
+pub(crate) fn update_key_histories(histories: &mut PerNode<KeyHistory>, view: &ClusterView) {
+    histories.forget_departed(view);
     for member in &view.members {
         if let Some(keys) = count_keys(member) {
-            histories.insert(member.id, update_history(histories.get(&member.id), keys, view.polled_at));
+            let history = update_history(histories.get(&member.id), keys, view.polled_at);
+            histories.insert(member.id, history);
         }
     }
 }

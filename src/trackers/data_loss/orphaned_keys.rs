@@ -2,10 +2,9 @@
 //! written or expired while it ran, so several counts in a row must find some. Reported by
 //! `orphaned_keys`.
 
-use std::collections::BTreeMap;
-
 use serde::{Deserialize, Serialize};
 
+use crate::per_node::PerNode;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::node_snapshot::KeyCount;
@@ -14,11 +13,8 @@ use rce_cluster::model::time::MonotonicTime;
 
 /// Adds the key counts that finished before this poll; most polls have none. Returns the primaries whose keys are to be counted now,
 /// because they may have got orphaned keys in a failover.
-pub(crate) fn update_orphaned_keys(
-    orphans: &mut BTreeMap<NodeId, OrphanedKeys>,
-    view: &ClusterView,
-) -> Vec<NodeId> {
-    orphans.retain(|id, _| view.member(*id).is_some());
+pub(crate) fn update_orphaned_keys(orphans: &mut PerNode<OrphanedKeys>, view: &ClusterView) -> Vec<NodeId> {
+    orphans.forget_departed(view);
     for snapshot in view.snapshots() {
         let (Ok(count), Ok(reply)) = (&snapshot.full_key_count, &snapshot.cluster_nodes) else { continue };
         if reply.own_row().is_some_and(|row| row.primary.is_some()) {
@@ -47,7 +43,7 @@ pub(crate) fn update_orphaned_keys(
 /// Removes and returns the entry of a former primary that had orphaned keys and is now a replica of `primary`. After a failover, the new
 /// primary continues that entry.
 fn take_count_of_former_primary(
-    orphans: &mut BTreeMap<NodeId, OrphanedKeys>,
+    orphans: &mut PerNode<OrphanedKeys>,
     view: &ClusterView,
     primary: NodeId,
 ) -> Option<OrphanedKeys> {

@@ -7,6 +7,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::counters::{Readings, Window};
+use crate::per_node::PerNode;
 use crate::recent::Recent;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
@@ -38,14 +39,14 @@ struct Requests {
 pub(crate) struct FailedHandoverTracker {
     requests: BTreeMap<NodeId, Requests>,
     #[serde(skip)]
-    readings: BTreeMap<NodeId, Readings<(u64, u64)>>,
+    readings: PerNode<Readings<(u64, u64)>>,
 }
 
 impl FailedHandoverTracker {
     /// Adds a view, and returns the failed handovers of the last ten minutes.
     pub(crate) fn update(&mut self, view: &ClusterView) -> BTreeMap<NodeId, FailedHandovers> {
         let now = view.polled_at;
-        self.readings.retain(|id, _| view.member(*id).is_some_and(Member::owns_slots));
+        self.readings.keep_members(view, Member::owns_slots);
         for owner in view.owners() {
             let Some((snapshot, cluster)) = owner.snapshot_with_info().zip(owner.cluster_info()) else {
                 continue;

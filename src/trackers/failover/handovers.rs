@@ -7,10 +7,10 @@
 //!
 //! INFO commandstats is read one poll after a request, so the third condition is often decided one poll after the others.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::counters::{Continuity, Readings, Window, measure_growth};
+use crate::per_node::PerNode;
 use rce_cluster::model::cluster_nodes::{NodeId, Role};
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::node_snapshot::NodeSnapshot;
@@ -110,15 +110,12 @@ fn count_calls(snapshot: &NodeSnapshot) -> Option<u64> {
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct HandoverTracker {
-    nodes: BTreeMap<NodeId, NodeCounters>,
+    nodes: PerNode<NodeCounters>,
 }
 
 impl HandoverTracker {
     pub(super) fn update(&mut self, view: &ClusterView) {
-        self.nodes.retain(|id, _| view.member(*id).is_some());
-        for member in &view.members {
-            self.nodes.entry(member.id).or_default().add_reply(member, view.polled_at);
-        }
+        self.nodes.update(view, |node, member| node.add_reply(member, view.polled_at));
     }
 
     /// Records a request for a handover on the `new` primary if the `old` one has just shut down with `shutdown-on-sigterm failover`.

@@ -3,10 +3,11 @@
 //! After `CLUSTER FORGET`, no node table shows that such a shard is meant to have a replica. A replica that still worked when it was
 //! removed is not remembered, because somebody has decided to do without it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+use crate::per_node::PerNode;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::event_log::{NodeChange, TopologyChange};
@@ -15,14 +16,14 @@ use rce_cluster::model::event_log::{NodeChange, TopologyChange};
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct LostReplicaTracker {
     /// For each primary, whether all other nodes of its shard had failed when they were last listed.
-    have_failed: BTreeMap<NodeId, bool>,
+    have_failed: PerNode<bool>,
 }
 
 impl LostReplicaTracker {
     /// Adds a view with its topology changes. Returns the primaries whose other nodes have failed.
     pub(crate) fn update(&mut self, view: &ClusterView, changes: &[NodeChange]) -> BTreeSet<NodeId> {
         if !view.node_tables.is_empty() {
-            self.have_failed.retain(|id, _| view.member(*id).is_some_and(Member::owns_slots));
+            self.have_failed.keep_members(view, Member::owns_slots);
         }
 
         // After a failover, the old primary counts as a failed replica while it is down. No node table lists it as a replica until it

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::handovers::HandoverTracker;
 use super::slot_owners::{SlotOwnerTracker, Takeover};
+use crate::per_node::PerNode;
 use rce_cluster::model::address::Address;
 use rce_cluster::model::cluster_nodes::{NodeId, Role};
 use rce_cluster::model::cluster_view::{ClusterView, Member};
@@ -33,7 +34,7 @@ struct LastKnownNode {
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct TopologyTracker {
-    known: BTreeMap<NodeId, LastKnownNode>,
+    known: PerNode<LastKnownNode>,
     #[serde(skip)]
     totals: ChangeTotals,
     changed_at: Option<MonotonicTime>,
@@ -41,7 +42,7 @@ pub(crate) struct TopologyTracker {
     redirecting_changes: BTreeMap<NodeId, MonotonicTime>,
     failovers: Vec<Failover>,
     #[serde(skip)]
-    failed_since: BTreeMap<NodeId, MonotonicTime>,
+    failed_since: PerNode<MonotonicTime>,
     /// Failed nodes that were taken out of the cluster.
     removed: BTreeSet<NodeId>,
     slot_owners: SlotOwnerTracker,
@@ -102,7 +103,7 @@ impl TopologyTracker {
             changed_at: self.changed_at,
             redirecting_changes: self.redirecting_changes.clone(),
             failovers: self.failovers.clone(),
-            failed_since: self.failed_since.clone(),
+            failed_since: BTreeMap::clone(&self.failed_since),
             removed: self.removed.clone(),
             slots_served_at: self.slot_owners.last_served_at(),
             owned_slots: if is_complete { BTreeMap::new() } else { self.slot_owners.list_owned_slots() },
@@ -149,7 +150,7 @@ impl TopologyTracker {
         for (id, known) in self.known.iter().filter(|(id, _)| view.member(**id).is_none()) {
             events.push(NodeChange { node: known.label.clone(), id: *id, change: TopologyChange::Left });
         }
-        self.known.retain(|id, _| view.member(*id).is_some());
+        self.known.forget_departed(view);
         for member in &view.members {
             self.store_node(member, view.polled_at, is_first);
         }
@@ -160,7 +161,7 @@ impl TopologyTracker {
         events.extend(replaced);
         self.count_changes(view, &events);
 
-        self.failed_since.retain(|id, _| view.member(*id).is_some_and(|member| member.is_failed));
+        self.failed_since.keep_members(view, |member| member.is_failed);
         for member in view.members.iter().filter(|member| member.is_failed) {
             self.failed_since.entry(member.id).or_insert(view.polled_at);
         }

@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use super::topology::Failover;
 use crate::counters::{Readings, Window};
+use crate::per_node::PerNode;
 use crate::recent::Recent;
 use crate::requests::NodeRequests;
 use crate::statistics::lower_median;
@@ -96,7 +97,7 @@ struct WatchedFailover {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct TrafficTracker {
     sampled_at: Option<MonotonicTime>,
-    nodes: BTreeMap<NodeId, NodeTraffic>,
+    nodes: PerNode<NodeTraffic>,
     /// The failovers, by their new primary.
     failovers: BTreeMap<NodeId, WatchedFailover>,
     /// Events that are not in the log yet.
@@ -191,7 +192,7 @@ impl TrafficTracker {
 
     fn sample_nodes(&mut self, view: &ClusterView, requests: &[NodeRequests]) {
         self.sampled_at = Some(view.polled_at);
-        self.nodes.retain(|id, _| view.member(*id).is_some());
+        self.nodes.forget_departed(view);
 
         for (member, requests) in view.members.iter().zip(requests) {
             let node = self.nodes.entry(member.id).or_default();

@@ -1,11 +1,10 @@
 //! Finds which kind of buffer grows on a node, by comparing the size of each kind with its moving mean. Keeping a series of samples for
 //! each kind instead would take kilobytes per node.
 
-use std::collections::BTreeMap;
-
 use serde::{Deserialize, Serialize};
 
 use super::usage_series::{SAMPLE_SECONDS, Trend};
+use crate::per_node::PerNode;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::replying_node::Node;
@@ -16,11 +15,11 @@ const WINDOWS: [f64; 2] = [900.0, 86_400.0];
 
 /// Moving means in bytes for each window, by node, in the order of [`BufferKind::ALL`].
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(super) struct BufferGrowth(BTreeMap<NodeId, Vec<[f32; 2]>>);
+pub(super) struct BufferGrowth(PerNode<Vec<[f32; 2]>>);
 
 impl BufferGrowth {
     pub(super) fn add_sample(&mut self, view: &ClusterView) {
-        self.0.retain(|id, _| view.member(*id).is_some());
+        self.0.forget_departed(view);
         for node in view.replying_nodes() {
             let sizes = BufferKind::ALL.map(|kind| node.measure_buffer(kind) as f32);
             let means = self.0.entry(node.member.id).or_insert_with(|| sizes.map(|size| [size; 2]).to_vec());

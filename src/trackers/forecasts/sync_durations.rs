@@ -5,10 +5,9 @@
 //! if the primary has `repl-diskless-sync yes`, and both nodes have `dual-channel-replication-enabled yes` (Valkey) or
 //! `repl-rdb-channel yes` (Redis 8).
 
-use std::collections::BTreeMap;
-
 use serde::{Deserialize, Serialize};
 
+use crate::per_node::PerNode;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::time::MonotonicTime;
@@ -30,14 +29,14 @@ struct RunningSync {
 pub(super) struct SyncDurations {
     /// The running syncs, by replica.
     #[serde(skip)]
-    running: BTreeMap<NodeId, RunningSync>,
+    running: PerNode<RunningSync>,
     /// The seconds and the `used_memory` of the last full sync that succeeded. The replica and the primary both have an entry.
-    finished: BTreeMap<NodeId, (f64, u64)>,
+    finished: PerNode<(f64, u64)>,
 }
 
 impl SyncDurations {
     pub(super) fn update(&mut self, view: &ClusterView) {
-        self.running.retain(|id, _| view.member(*id).is_some());
+        self.running.forget_departed(view);
         for replica in &view.members {
             self.update_replica(view, replica);
         }
@@ -57,7 +56,7 @@ impl SyncDurations {
         } else if link.up {
             let sync = known?;
             let size = replica.info()?.unsigned("used_memory")?;
-            self.finished.retain(|id, _| view.member(*id).is_some());
+            self.finished.forget_departed(view);
             self.finished.extend([replica.id, sync.attempt.0].map(|id| (id, (sync.seconds, size))));
         }
         Some(())

@@ -1,7 +1,6 @@
 //! Measures how busy each node is, with what, and how fast it replies. Reported by `shard_overloaded`, `node_saturated`,
 //! `node_slow` and `node_stalled`.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -23,6 +22,7 @@ use super::sync_times::SyncTimes;
 use super::time_use::measure_time_use;
 use super::waits::Waits;
 use crate::counters::{Continuity, Readings, Span, Window};
+use crate::per_node::PerNode;
 use crate::replication::FullSyncs;
 use crate::requests::RequestTracker;
 use rce_cluster::model::check_limits::Limits;
@@ -69,9 +69,9 @@ struct ProcessLoad {
 pub(crate) struct LoadTracker {
     pub(crate) stalls: RecentStalls,
     #[serde(default)]
-    paths: BTreeMap<NodeId, NodePath>,
+    paths: PerNode<NodePath>,
     #[serde(skip)]
-    processes: BTreeMap<NodeId, Box<ProcessLoad>>,
+    processes: PerNode<Box<ProcessLoad>>,
     /// Whether the last reply of any node to SLOWLOG GET was a refusal.
     #[serde(skip)]
     is_slow_log_refused: bool,
@@ -88,8 +88,8 @@ impl LoadTracker {
         requests: &RequestTracker,
         limits: &Limits,
     ) -> Vec<NodeLoad> {
-        self.processes.retain(|id, _| view.member(*id).is_some());
-        self.paths.retain(|id, _| view.member(*id).is_some());
+        self.processes.forget_departed(view);
+        self.paths.forget_departed(view);
         self.stalls.forget_old(view, limits);
 
         let replies = view.members.iter().map(|member| {

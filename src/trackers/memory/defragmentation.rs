@@ -3,10 +3,8 @@
 //! One reply shows only whether a pass runs at that moment. Servers start a new pass as long as the fragmentation exceeds their thresholds,
 //! even if the passes move nothing.
 
-use std::collections::BTreeMap;
-
 use crate::counters::{Readings, Window};
-use rce_cluster::model::cluster_nodes::NodeId;
+use crate::per_node::NodeTracker;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::replying_node::Node;
 
@@ -53,34 +51,29 @@ struct DefragReading {
 }
 
 #[derive(Clone, Debug, Default)]
-pub(crate) struct DefragmentationTracker {
-    nodes: BTreeMap<NodeId, Readings<DefragReading>>,
+pub struct DefragmentationTracker {
+    readings: Readings<DefragReading>,
 }
 
-impl DefragmentationTracker {
-    /// Adds a view, and returns the result for each replying node that uses active defragmentation.
-    pub(crate) fn update(&mut self, view: &ClusterView) -> BTreeMap<NodeId, Defragmentation> {
-        self.nodes.retain(|id, _| view.member(*id).is_some());
+impl NodeTracker for DefragmentationTracker {
+    type Result = Defragmentation;
 
-        let mut results = BTreeMap::new();
-        for node in view.replying_nodes() {
-            if !may_defragment(node) {
-                self.nodes.remove(&node.member.id);
-                continue;
-            }
-
-            let reading = DefragReading {
-                gaps: node.amount("allocator_frag_bytes"),
-                hits: node.amount("active_defrag_hits"),
-                misses: node.amount("active_defrag_misses"),
-                millis: node.amount("total_active_defrag_time"),
-                has_child: node.has_child_process(),
-            };
-            let readings = self.nodes.entry(node.member.id).or_default();
-            readings.add(node.snapshot, node.snapshot.queried_at, reading, WINDOW);
-            results.insert(node.member.id, summarize(readings));
+    /// Returns `None` if the node does not use active defragmentation.
+    fn update(&mut self, _: &ClusterView, node: Node<'_>) -> Option<Defragmentation> {
+        if !may_defragment(node) {
+            *self = Self::default();
+            return None;
         }
-        results
+
+        let reading = DefragReading {
+            gaps: node.amount("allocator_frag_bytes"),
+            hits: node.amount("active_defrag_hits"),
+            misses: node.amount("active_defrag_misses"),
+            millis: node.amount("total_active_defrag_time"),
+            has_child: node.has_child_process(),
+        };
+        self.readings.add(node.snapshot, node.snapshot.queried_at, reading, WINDOW);
+        Some(summarize(&self.readings))
     }
 }
 

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::per_node::PerNode;
 use rce_cluster::model::check_limits::Limits;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::ClusterView;
@@ -16,7 +17,7 @@ const SECONDS_BETWEEN_COUNTS: f64 = 30.0;
 
 /// The fullest slot of each node by its last key count, and the time of that count. The slot is `None` if the node had no keys.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct FullestSlotTracker(BTreeMap<NodeId, (Option<FullestSlot>, MonotonicTime)>);
+pub(crate) struct FullestSlotTracker(PerNode<(Option<FullestSlot>, MonotonicTime)>);
 
 impl FullestSlotTracker {
     /// Adds a poll. Returns the fullest slots, and the nodes whose keys are to be counted: their memory is almost full, and their
@@ -28,7 +29,7 @@ impl FullestSlotTracker {
     ) -> (BTreeMap<NodeId, FullestSlot>, BTreeSet<NodeId>) {
         let mut slots = BTreeMap::new();
         let mut to_count = BTreeSet::new();
-        self.0.retain(|id, _| view.member(*id).is_some());
+        self.0.forget_departed(view);
 
         for node in view.replying_nodes().filter(|node| node.member.owns_slots()) {
             let id = node.member.id;

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use crate::per_node::PerNode;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::eviction::Eviction;
@@ -54,14 +55,14 @@ impl SizeReading {
 /// The remembered reply of each node with a `volatile-*` policy.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct KeySizeTracker {
-    nodes: BTreeMap<NodeId, SizeReading>,
+    nodes: PerNode<SizeReading>,
 }
 
 impl KeySizeTracker {
     /// Adds a view, and returns an upper bound for the mean size of a key with a TTL, in bytes, for each replying node that has one.
     pub(crate) fn update(&mut self, view: &ClusterView) -> BTreeMap<NodeId, f64> {
         if view.has_reply() {
-            self.nodes.retain(|id, _| view.member(*id).is_some());
+            self.nodes.forget_departed(view);
         }
 
         let mut sizes = BTreeMap::new();

@@ -4,13 +4,11 @@
 //! tracker records a step each time the memory has grown by 0.5 %, instead of sampling at fixed times, so that it sees both slow and fast
 //! growth.
 
-use std::collections::BTreeMap;
-
-use crate::counters::Process;
+use crate::per_node::NodeTracker;
 use crate::recent::Recent;
 use crate::series_end::SeriesEnd;
-use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::replying_node::Node;
 use rce_cluster::model::time::MonotonicTime;
 
 /// A step is recorded each time the resident memory has grown by this share.
@@ -51,7 +49,6 @@ impl MemoryReading {
 
 #[derive(Clone, Debug)]
 struct GrowthSteps {
-    process: Process,
     /// The reading with which the next step is compared.
     level: MemoryReading,
     /// The time of each step, and the level before it. Oldest first.
@@ -59,40 +56,25 @@ struct GrowthSteps {
 }
 
 #[derive(Clone, Debug, Default)]
-pub(crate) struct ResidentGrowthTracker {
-    nodes: BTreeMap<NodeId, GrowthSteps>,
-}
+pub struct ResidentGrowthTracker(Option<GrowthSteps>);
 
-impl ResidentGrowthTracker {
-    /// Adds a view, and returns the growth of each replying node whose resident memory is still growing.
-    pub(crate) fn update(&mut self, view: &ClusterView) -> BTreeMap<NodeId, ResidentGrowth> {
-        self.nodes.retain(|id, _| view.member(*id).is_some_and(|member| !member.is_loading()));
+impl NodeTracker for ResidentGrowthTracker {
+    type Result = ResidentGrowth;
 
-        let mut growing = BTreeMap::new();
-        for node in view.replying_nodes().filter(|node| node.maxmemory().is_some()) {
-            let Some(resident) = node.unsigned("used_memory_rss").filter(|bytes| *bytes > 0) else {
-                continue;
-            };
-            let Some(used) = node.counted_memory() else { continue };
-            let reading = MemoryReading { resident, used };
-
-            let known = self.nodes.entry(node.member.id).or_insert_with(|| GrowthSteps {
-                process: Process::from_snapshot(node.snapshot),
-                level: reading,
-                steps: Recent::default(),
-            });
-            let is_same_process = known.process.follow(node.snapshot);
-            if !is_same_process || known.is_filling(reading) {
-                known.level = reading;
-                known.steps.clear();
-            }
-
-            known.add(reading, view.polled_at);
-            if let Some(growth) = known.measure(reading, view.polled_at) {
-                growing.insert(node.member.id, growth);
-            }
+    /// Returns the growth if the resident memory is still growing.
+    fn update(&mut self, view: &ClusterView, node: Node<'_>) -> Option<ResidentGrowth> {
+        if node.member.is_loading() {
+            self.0 = None;
         }
-        growing
+
+        node.maxmemory()?;
+        let resident = node.unsigned("used_memory_rss").filter(|bytes| *bytes > 0)?;
+        let reading = MemoryReading { resident, used: node.counted_memory()? };
+
+        self.0.take_if(|known| known.is_filling(reading));
+        let known = self.0.get_or_insert_with(|| GrowthSteps { level: reading, steps: Recent::default() });
+        known.add(reading, view.polled_at);
+        known.measure(reading, view.polled_at)
     }
 }
 

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::calls::NodeCalls;
 use super::causes::{MigrateError, find_cause};
+use crate::per_node::PerNode;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::grouping::group_by;
@@ -48,13 +49,13 @@ pub(crate) struct MigrateTracker {
     #[serde(with = "rce_cluster::model::stored::pairs")]
     failures: BTreeMap<Ends, FailedMigrate>,
     #[serde(skip)]
-    nodes: BTreeMap<NodeId, NodeCalls>,
+    nodes: PerNode<NodeCalls>,
 }
 
 impl MigrateTracker {
     /// Adds a view, and returns what `MIGRATE` has done in each of the `open` migrations.
     pub(crate) fn update(&mut self, view: &ClusterView, open: &[OpenMigration]) -> CallsByMigration {
-        self.nodes.retain(|id, _| view.member(*id).is_some());
+        self.nodes.forget_departed(view);
         for node in view.replying_nodes() {
             self.nodes.entry(node.member.id).or_default().update(node.snapshot, view.polled_at);
         }

@@ -7,13 +7,13 @@
 //! Servers also count the syncs of backup tools. So a sync counts only if a replica may have caused it. Either the link of a replica was
 //! not up in both polls, or the primary has refused a partial sync, which a replica requests after a short break.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
 use crate::counters::{Process, Readings, Span, Window, as_run_id_text};
 use crate::failover::HandoverRequests;
+use crate::per_node::PerNode;
 use rce_cluster::model::cluster_nodes::{NodeId, Role};
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::event_log::restart::Restart;
@@ -25,9 +25,9 @@ const MAX_SYNC_AGE: f64 = 3600.0;
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct FullSyncTracker {
     full_syncs: Vec<FullSyncs>,
-    replicas: BTreeMap<NodeId, ReplicaState>,
+    replicas: PerNode<ReplicaState>,
     #[serde(skip)]
-    counters: BTreeMap<NodeId, Readings<SyncReading>>,
+    counters: PerNode<Readings<SyncReading>>,
 }
 
 /// The counters of a node in one poll; `None` if it does not report one.
@@ -121,8 +121,8 @@ impl FullSyncTracker {
             }
         }
 
-        self.counters.retain(|id, _| view.member(*id).is_some());
-        self.replicas.retain(|id, _| view.member(*id).is_some());
+        self.counters.forget_departed(view);
+        self.replicas.forget_departed(view);
         self.full_syncs.retain(|resync| view.polled_at.seconds_since(resync.seen_at) < MAX_SYNC_AGE);
         self.full_syncs.clone()
     }

@@ -6,11 +6,10 @@
 //! time at which the replica's offset was read. The offset that the primary shows for a replica (`slaveN:offset`) is an
 //! acknowledgement that may be one second old; it is used only if the replica does not reply.
 
-use std::collections::BTreeMap;
-
 use super::facts::LagDetails;
 use super::offsets::{OffsetSample, OffsetSeries, lag_seconds};
 use super::progress::{ReplicaPosition, ReplicaProgress};
+use crate::per_node::PerNode;
 use rce_cluster::model::clock_offset::ClockOffset;
 use rce_cluster::model::cluster_nodes::{NodeId, Role};
 use rce_cluster::model::cluster_view::{ClusterView, Member};
@@ -28,9 +27,9 @@ struct MeasuredLag {
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ReplicationTracker {
-    offsets: BTreeMap<NodeId, OffsetSeries>,
-    clocks: BTreeMap<NodeId, ClockOffset>,
-    progress: BTreeMap<NodeId, ReplicaProgress>,
+    offsets: PerNode<OffsetSeries>,
+    clocks: PerNode<ClockOffset>,
+    progress: PerNode<ReplicaProgress>,
 }
 
 impl ReplicationTracker {
@@ -46,10 +45,10 @@ impl ReplicationTracker {
         }
 
         if self.offsets.len() > view.members.len() {
-            self.offsets.retain(|id, _| view.member(*id).is_some());
-            self.clocks.retain(|id, _| view.member(*id).is_some());
+            self.offsets.forget_departed(view);
+            self.clocks.forget_departed(view);
         }
-        self.progress.retain(|id, _| view.member(*id).is_some_and(|member| !member.is_primary()));
+        self.progress.keep_members(view, |member| !member.is_primary());
         for series in self.offsets.values_mut() {
             series.replica_offset = None;
         }

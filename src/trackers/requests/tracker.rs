@@ -6,7 +6,7 @@
 //! Shares are measured over the last 15 to 45 seconds. The usual rate, by which a fall is judged, is the median of the last
 //! five minutes of normal work.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
@@ -20,6 +20,7 @@ use super::rate_before_fault::{Onset, RateBeforeFault, RecentRequests};
 use super::reading::RequestReading;
 use super::role_history::RoleHistory;
 use super::write_pauses::facts::WritePauses;
+use crate::per_node::PerNode;
 use rce_cluster::model::check_limits::Limits;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member, ServiceSigns};
@@ -47,11 +48,11 @@ pub(crate) struct Conditions<'a> {
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct RequestTracker {
-    roles: BTreeMap<NodeId, RoleHistory>,
+    roles: PerNode<RoleHistory>,
     #[serde(default)]
     old_errors: OldErrors,
     #[serde(skip)]
-    counters: BTreeMap<NodeId, Box<Counters>>,
+    counters: PerNode<Box<Counters>>,
     /// Since when an owner has blocked its clients, or refused their logins.
     #[serde(skip)]
     stuck_since: Option<MonotonicTime>,
@@ -67,8 +68,8 @@ impl RequestTracker {
         limits: &Limits,
     ) -> Vec<NodeRequests> {
         self.follow_failovers(changes);
-        self.roles.retain(|id, _| view.member(*id).is_some());
-        self.counters.retain(|id, _| view.member(*id).is_some());
+        self.roles.forget_departed(view);
+        self.counters.forget_departed(view);
 
         let usual_refusals = self.roles.values().filter_map(|role| role.baseline.usual_refused_logins());
         let refused_logins = usual_refusals.fold(0.0, f64::max);
@@ -153,7 +154,7 @@ impl RequestTracker {
             handled_recently += recent.handled;
         }
 
-        for (id, counters) in &mut self.counters {
+        for (id, counters) in self.counters.iter_mut() {
             let Some([mut step, mut recent]) = counters.activity else { continue };
             let copies = counters.requests.recent.as_ref().map_or(0.0, |rates| rates.redirected_copies);
             step.moved -= copies;

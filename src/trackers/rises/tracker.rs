@@ -1,6 +1,6 @@
 //! Compares the numbers in each reply with their earlier peaks, and keeps the rises of the last minute.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -8,6 +8,7 @@ use super::measure::{Sample, SignalReading, measure_commands, remove_samples_of_
 use super::peaks::Peaks;
 use super::signals::Signal;
 use crate::counters::{Continuity, Readings, Span, Window};
+use crate::per_node::PerNode;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member, ServiceSigns};
 use rce_cluster::model::node_snapshot::command_counts::CommandCounts;
@@ -58,7 +59,7 @@ struct NodeNumbers {
 #[derive(Clone, Debug, Default)]
 pub struct RiseTracker {
     /// The numbers of each node. They are in an `Arc`, because each save of the state copies all trackers.
-    nodes: BTreeMap<NodeId, Arc<NodeNumbers>>,
+    nodes: PerNode<Arc<NodeNumbers>>,
 }
 
 impl RiseTracker {
@@ -67,7 +68,7 @@ impl RiseTracker {
         let now = view.polled_at;
         let mut disturbed = BTreeSet::new();
         let mut samples = Vec::new();
-        self.nodes.retain(|id, _| view.member(*id).is_some());
+        self.nodes.forget_departed(view);
 
         for (member, signs) in view.members.iter().zip(signs) {
             let node = Arc::make_mut(self.nodes.entry(member.id).or_default());

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use crate::per_node::PerNode;
 use rce_cluster::commands::QUERIED_SETTINGS;
 use rce_cluster::model::check_limits::risky_settings::{BACKLOG_SIZE, OUTPUT_BUFFER_LIMIT};
-use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::event_log::Event;
 use rce_cluster::model::event_log::setting_event::SettingEvent;
@@ -17,10 +17,10 @@ const MAX_VALUE_LENGTH: usize = 120;
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct SettingTracker {
-    known: BTreeMap<NodeId, Arc<Settings>>,
+    known: PerNode<Arc<Settings>>,
     pub(crate) events: Vec<Event>,
     /// For each node, the last poll that showed an increase of its replication backlog, or of its output buffer limit for replicas.
-    pub(crate) enlarged_buffers: BTreeMap<NodeId, MonotonicTime>,
+    pub(crate) enlarged_buffers: PerNode<MonotonicTime>,
 }
 
 impl SettingTracker {
@@ -41,8 +41,8 @@ impl SettingTracker {
         }
 
         if self.known.len() > view.members.len() {
-            self.known.retain(|id, _| view.member(*id).is_some());
-            self.enlarged_buffers.retain(|id, _| view.member(*id).is_some());
+            self.known.forget_departed(view);
+            self.enlarged_buffers.forget_departed(view);
         }
 
         for ([setting, before, now], nodes) in changes {

@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use super::key_tracker::NO_TYPE;
 use crate::counters::{Process, Totals};
+use crate::per_node::PerNode;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::error_codes::is_server_error_code;
@@ -38,7 +39,7 @@ const ERRORS_OF_READS: [&str; 3] = ["ERR", "NOGROUP", "WRONGTYPE"];
 /// otherwise jump.
 #[derive(Clone, Debug, Default)]
 pub struct OwnReadCounter {
-    nodes: BTreeMap<NodeId, NodeReads>,
+    nodes: PerNode<NodeReads>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -127,7 +128,7 @@ impl OwnReadCounter {
 
     /// Subtracts the exporter's reads from the counters in the snapshots of a new `view`. `previous` is the view of the poll before.
     pub fn remove_from(&mut self, view: &mut ClusterView, previous: Option<&ClusterView>) {
-        self.nodes.retain(|id, _| view.member(*id).is_some());
+        self.nodes.forget_departed(view);
 
         for member in &mut view.members {
             let Some(snapshot) = &mut member.snapshot else { continue };

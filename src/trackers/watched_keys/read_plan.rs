@@ -9,6 +9,7 @@ use super::key_request::{Admission, KeyRequest};
 use super::key_tracker::{KeyTracker, ReadStage, ReplySource};
 use super::node_permissions::NodePermissions;
 use super::own_reads::OwnReadCounter;
+use crate::per_node::PerNode;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::errors::QueryError;
@@ -25,7 +26,7 @@ pub struct KeyHistories(BTreeMap<Arc<str>, KeyTracker>);
 #[derive(Debug)]
 pub struct ReadPlan {
     keys: Vec<KeyTracker>,
-    permissions: BTreeMap<NodeId, NodePermissions>,
+    permissions: PerNode<NodePermissions>,
     /// The indices of the keys that wait for a request to each node.
     queues: BTreeMap<NodeId, Vec<usize>>,
     /// The request to each node whose replies have not arrived yet.
@@ -56,7 +57,7 @@ impl ReadPlan {
 
         Self {
             keys,
-            permissions: BTreeMap::new(),
+            permissions: PerNode::default(),
             queues: BTreeMap::new(),
             running: BTreeMap::new(),
             failed_nodes: BTreeSet::new(),
@@ -79,7 +80,7 @@ impl ReadPlan {
     pub fn start_poll(&mut self, view: &ClusterView, is_slow_poll: bool) {
         self.give_up_reads(view.polled_at);
         self.unreliable_nodes = std::mem::take(&mut self.failed_nodes);
-        self.permissions.retain(|id, _| view.member(*id).is_some());
+        self.permissions.forget_departed(view);
 
         if is_slow_poll {
             self.retry_refusals();

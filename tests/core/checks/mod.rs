@@ -10,6 +10,7 @@ mod connections;
 mod consumers;
 mod dashboard_metrics;
 mod data_loss;
+mod departed_nodes;
 mod failover;
 mod forecasts;
 mod impact;

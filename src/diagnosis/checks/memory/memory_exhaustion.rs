@@ -208,7 +208,8 @@ fn evaluate_machine(context: &Context<'_>, host: &Host<'_>, nodes: &[Node<'_>]) 
     }
 
     let room = nodes.iter().try_fold(0u64, |sum, node| Some(sum.saturating_add(possible_growth(*node)?)));
-    let growing = nodes.iter().filter_map(|node| context.history.resident_growth.get(&node.member.id));
+    let growing =
+        nodes.iter().filter_map(|node| context.history.node_results.resident_growth.get(&node.member.id));
     let grown = growing.clone().map(|growth| growth.bytes).fold(0, u64::saturating_add);
     let is_bounded = |further: u64| {
         room.is_some_and(|room| {

@@ -15,6 +15,7 @@ use super::facts::MovedLoss;
 use super::restored_slots::OpenLoss;
 use crate::data_loss::key_counts::KeyCounts;
 use crate::data_loss::orphaned_keys::OrphanedKeys;
+use crate::per_node::PerNode;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::event_log::{NodeChange, TopologyChange};
@@ -88,7 +89,7 @@ pub(crate) struct MoveTracker {
     /// Keys by slot, as last counted; empty until a count finds some.
     counts: Vec<u32>,
     /// The keys of each node when it was last counted.
-    counted_totals: KeysByNode,
+    counted_totals: PerNode<u64>,
     holders: BTreeMap<NodeId, Holder>,
     moves: Vec<Move>,
     losses: Vec<OpenLoss>,
@@ -196,7 +197,7 @@ impl MoveTracker {
         }
 
         self.holders.retain(|_, holder| !holder.slots.is_empty());
-        self.counted_totals.retain(|id, _| view.member(*id).is_some());
+        self.counted_totals.forget_departed(view);
     }
 
     fn add_move(&mut self, view: &ClusterView, id: NodeId, slots: SlotSet) {

@@ -4,7 +4,7 @@ use super::cause::FragmentationCause;
 use crate::checks::framework::setting_change::change_on_all;
 use crate::checks::prelude::*;
 use rce_cluster::model::formats::{format_busy, format_byte_rate};
-use rce_trackers::memory::{Defragmentation, DefragmentationWork};
+use rce_trackers::memory::defragmentation::{Defragmentation, DefragmentationWork};
 
 /// Share of the time with a child process from which active defragmentation counts as paused.
 const PAUSED_SHARE: f64 = 0.75;
@@ -25,7 +25,7 @@ const HELPS: &str = "between objects: active defragmentation helps";
 const REDUCES: &str = "between objects: active defragmentation is reducing it";
 
 fn find_history(context: &Context<'_>, node: Node<'_>) -> Defragmentation {
-    context.history.defragmentation.get(&node.member.id).copied().unwrap_or_default()
+    context.history.node_results.defragmentation.get(&node.member.id).copied().unwrap_or_default()
 }
 
 /// Whether child processes have kept active defragmentation from working for most of the last minutes.
