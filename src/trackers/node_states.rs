@@ -21,7 +21,6 @@ mod claims;
 mod memory_growth;
 mod memory_surge;
 mod own_address;
-mod save_times;
 mod work;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -49,7 +48,6 @@ use rce_cluster::model::persistence::Persistence;
 use rce_cluster::model::slots::SLOT_COUNT;
 use rce_cluster::model::time::MonotonicTime;
 use rce_cluster::shard::{find_missing_keys, find_root};
-use save_times::StoredSaveTimes;
 use work::LastWork;
 pub use work::Work;
 pub(super) use work::WorkFacts;
@@ -116,8 +114,6 @@ struct NodeState {
     memory: MemorySurge,
     #[serde(skip)]
     growth: MemoryGrowth,
-    #[serde(default)]
-    keys: StoredSaveTimes,
 }
 
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
@@ -215,7 +211,6 @@ impl NodeStateTracker {
             node.sync_progress = node.sync.update(view, member, facts.previous.view.as_deref());
             node.has_old_address = update_own_address(&mut node.own_address, member);
             update_claim(&mut node.claim, view, member);
-            node.keys = StoredSaveTimes::default();
             node.memory.update(member, view.polled_at);
 
             if let Some(replying) = view.replying_node(member.id) {

@@ -24,10 +24,6 @@ const DOUBTFUL_SECONDS: f64 = 45.0;
 const LOWEST_SECONDS: f64 = 600.0;
 /// Number of periods of `LOWEST_SECONDS` that are kept. The oldest began an hour ago.
 const MAX_LOWEST: usize = 7;
-/// An error code that counts as old (see `OldCode`) counts as new again after this many seconds without such an error.
-const OLD_CODE_SECONDS: f64 = 86_400.0;
-/// The errors with an old code may exceed twice their old rate by this many errors in one measurement, to allow for chance.
-const CHANCE_ERRORS: f64 = 5.0;
 /// Share of its calls that must succeed for a command to count as working.
 const WORKING_SHARE: f64 = 0.9;
 
@@ -52,9 +48,6 @@ pub(super) struct Level {
     /// The successful requests of all other owners of slots.
     #[serde(default)]
     pub(super) elsewhere: f64,
-    /// Calls of `CLUSTER SLOTS` and `CLUSTER SHARDS`. Only state files of version 0.5.0 have a value here.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) slot_lookups: Option<f64>,
 }
 
 impl Level {
@@ -67,17 +60,8 @@ impl Level {
             errors: rates.sum_own_errors(),
             reads: rates.reads,
             elsewhere,
-            slot_lookups: None,
         }
     }
-}
-
-/// The rate of an error code that already occurred before the exporter's first poll. Only state files of version 0.4.0 have these.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-struct OldCode {
-    per_second: f64,
-    share: f64,
-    seen_at: MonotonicTime,
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -90,8 +74,6 @@ pub(super) struct Baseline {
     levels: Recent<(MonotonicTime, Level)>,
     /// The commands that have worked, with their last successful calls per second.
     pub(super) commands: BTreeMap<CommandName, f32>,
-    /// The old errors, by their code. Only state files of version 0.4.0 fill this map.
-    old_errors: BTreeMap<Box<str>, OldCode>,
     /// For each period of ten minutes, its start and the lowest usual rate of successful requests in it. Oldest first.
     #[serde(default)]
     lowest: Recent<(MonotonicTime, f64)>,
@@ -102,35 +84,11 @@ impl Baseline {
         self.began_at.is_none_or(|began_at| now.seconds_since(began_at) <= LEARNING_SECONDS)
     }
 
-    /// Records a measurement, and updates which old error codes still occur. Returns whether the measurement is within the first
-    /// `LEARNING_SECONDS`.
+    /// Records a measurement. Returns whether it is within the first `LEARNING_SECONDS`.
     pub(super) fn add_measurement(&mut self, rates: &RequestRates, now: MonotonicTime) -> bool {
         let is_learning = self.is_learning(now);
         self.began_at.get_or_insert(now.minus(Duration::from_secs_f64(rates.seconds)));
-        self.old_errors.retain(|code, old| {
-            let is_recent = now.seconds_since(old.seen_at) < OLD_CODE_SECONDS;
-            if rates.failed_with(code) > 0.0 {
-                old.seen_at = now;
-            }
-            is_recent
-        });
         is_learning
-    }
-
-    /// Adds up the errors per second that have old codes. A code no longer counts as old if both its rate and its share have doubled. A
-    /// change of the load can double either one alone. For example, errors that rise from 10 to 30 per second stay old if they are still
-    /// 1 % of the requests.
-    pub(super) fn sum_old_codes(&self, rates: &RequestRates) -> f64 {
-        let mut sum = 0.0;
-        for (code, old) in &self.old_errors {
-            let per_second = rates.failed_with(code);
-            if per_second <= 2.0 * old.per_second + CHANCE_ERRORS / rates.seconds
-                || rates.share(per_second) <= 2.0 * old.share
-            {
-                sum += per_second;
-            }
-        }
-        sum
     }
 
     /// Learns from a measurement of a node that serves its requests.
@@ -185,7 +143,6 @@ impl Baseline {
             errors: median(|level| level.errors)?,
             reads: median(|level| level.reads)?,
             elsewhere: median(|level| level.elsewhere)?,
-            slot_lookups: None,
         })
     }
 

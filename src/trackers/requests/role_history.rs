@@ -70,9 +70,7 @@ impl RoleHistory {
         let is_learning = self.baseline.add_measurement(rates, now);
         let level = Level::new(rates, clients, outside.elsewhere);
         let mut new_errors = old_errors.find_new_errors(rates, &self.baseline.commands, now);
-        new_errors.limit_to(
-            (level.errors - self.baseline.sum_old_codes(rates)).max(rates.failed_with_known_cause()),
-        );
+        new_errors.limit_to(level.errors.max(rates.failed_with_known_cause()));
 
         let usual =
             self.baseline.usual().map(|usual| Level { refused_logins: outside.refused_logins, ..usual });

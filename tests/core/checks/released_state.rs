@@ -120,6 +120,17 @@ fn list_values(path: &str, json: &Json, values: &mut BTreeSet<String>) {
     }
 }
 
+/// The fields of released files that this version ignores, each as a part of the path before it, and its name.
+const IGNORED_FIELDS: [(&str, &str); 3] =
+    [(".node_states.nodes", ".keys"), (".baseline", ".old_errors"), (".baseline.levels", ".slot_lookups")];
+
+/// Whether a line that begins with the path of a value is about one of the `IGNORED_FIELDS`.
+fn is_ignored(line: &str) -> bool {
+    IGNORED_FIELDS
+        .iter()
+        .any(|(parent, name)| line.split_once(parent).is_some_and(|(_, rest)| rest.contains(name)))
+}
+
 /// Fails unless a file still has all its values after it was read and written again.
 pub(super) fn assert_every_value_is_read(file: &[u8]) {
     let state = SavedState::from_bytes(file, WallClock::default()).unwrap();
@@ -131,7 +142,7 @@ pub(super) fn assert_every_value_is_read(file: &[u8]) {
     });
 
     assert!(released.len() > 100);
-    assert_eq!(Vec::from_iter(released.difference(&now).take(10)), [""; 0]);
+    assert_eq!(Vec::from_iter(released.difference(&now).filter(|line| !is_ignored(line)).take(10)), [""; 0]);
 }
 
 #[test]

@@ -5,16 +5,6 @@ use serde::{Deserialize, Serialize};
 use rce_cluster::model::cluster_view::Member;
 use rce_cluster::shard::FLUSHES;
 
-/// The commands by which a node gets a slot. Redis 6.2 counts all subcommands of `CLUSTER` as one.
-const ASSIGNMENTS: [&str; 6] = [
-    "cluster|addslots",
-    "cluster|addslotsrange",
-    "cluster|setslot",
-    "cluster|migration",
-    "cluster|syncslots",
-    "cluster",
-];
-
 /// The counters of one process.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -25,10 +15,6 @@ pub(super) struct Counters {
     /// The number of all commands that the process has run. A lower number later shows that the counters were reset.
     pub(super) commands: u64,
     pub(super) flushes: u64,
-    /// The calls of the commands in `ASSIGNMENTS`. The field is kept because version 0.8.0 reads it.
-    assignments: u64,
-    /// The value of `evicted_keys`. The field is kept because version 0.9.0 reads it.
-    evictions: u64,
     /// The number of keys that the process has loaded at its start, or in its last full sync.
     pub(super) loaded_keys: u64,
 }
@@ -43,8 +29,6 @@ impl Counters {
             run_id: info.text("run_id").unwrap_or_default().to_owned(),
             commands: info.unsigned("total_commands_processed").unwrap_or(0),
             flushes: member.count_calls(&FLUSHES),
-            assignments: member.count_calls(&ASSIGNMENTS),
-            evictions: info.unsigned("evicted_keys").unwrap_or(0),
             loaded_keys: info.unsigned("rdb_last_load_keys_loaded").unwrap_or(0),
         })
     }

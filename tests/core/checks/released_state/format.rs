@@ -17,7 +17,7 @@ const TEXT: &str = "0000000000000000000000000000000000000000";
 
 /// Lists the format with one line for each value, such as `.seeds[]: one of tcp, unix` or `.seeds[].tcp.port: u16`.
 ///
-/// With the lines of a released format, it leaves out the fields that this format lacks, as the released program does. It fails if
+/// With the lines of a released format, it leaves out the fields that this format lacks, as a released file does. It fails if
 /// such a field has no default.
 pub(super) fn list_format(released: Option<&BTreeSet<String>>) -> BTreeSet<String> {
     let known =

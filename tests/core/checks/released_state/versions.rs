@@ -1,5 +1,4 @@
-//! State files work in both directions: this program reads those of released versions, and released versions read its files after
-//! a rollback.
+//! This program reads the state files of all released versions.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -12,9 +11,7 @@ use serde_json::Value as Json;
 
 use super::format::list_format;
 use super::samples::save_samples;
-use super::{assert_every_value_is_read, seeds};
-use crate::checks::timeline::Timeline;
-use crate::common::simulated_cluster::Cluster;
+use super::{assert_every_value_is_read, is_ignored, seeds};
 
 const FORMAT: &str = "format.txt";
 
@@ -99,28 +96,18 @@ fn samples_for_the_next_release_hold_incidents() {
     assert!(is_filled(&parse(&samples["incident_records"])["state"]["incidents"]));
 }
 
-/// A released version ignores unknown fields. But it discards the whole file for a missing field, for another type, and for an
-/// unknown variant, such as a new kind of event.
+/// The samples lack some optional values, so the formats are compared, too. A new field needs `#[serde(default)]`.
 #[test]
-fn released_versions_can_read_new_files() {
-    let mut timeline = Timeline::new();
-    timeline.poll(&Cluster::healthy(3, 1), 1);
-    let new_file = timeline.analyzer.history.to_state(&seeds()).unwrap().to_bytes().unwrap();
-
+fn every_released_format_is_read() {
     for directory in list_directories() {
-        assert_eq!(parse(&new_file)["version"], parse(&read_samples(&directory)[0])["version"]);
-
         let released =
             fs::read_to_string(directory.join(FORMAT)).unwrap().lines().map(str::to_owned).collect();
+
         let now = list_format(Some(&released));
 
-        let only_released = Vec::from_iter(released.difference(&now));
-        let only_now = Vec::from_iter(now.difference(&released));
-        assert!(
-            released == now,
-            "{}: put what is new into a new field with `#[serde(default)]`. Released: {only_released:#?}, now: {only_now:#?}",
-            directory.display()
-        );
+        // An enum may get more variants. Each released variant also has a line of its own.
+        let lost = released.difference(&now).filter(|line| !is_ignored(line) && !line.contains(": one of "));
+        assert_eq!(Vec::from_iter(lost), [""; 0], "{}", directory.display());
     }
 }
 
