@@ -295,7 +295,6 @@ impl Trackers {
             returned_at: self.forgotten_nodes.returned_at.clone(),
             separate_clusters: Arc::clone(&self.separate_clusters.ids),
             state_failures: std::mem::take(&mut states.state_failures),
-            failed_saves: std::mem::take(&mut states.failed_saves),
             persistence: std::mem::take(&mut states.persistence),
             followed_directions: states.directions_followed_at.keys().copied().collect(),
             resolved_names: resolved_names.clone(),

@@ -68,6 +68,7 @@ struct NodeState {
     /// Whether the node has reported its `cluster_state` since the exporter started.
     #[serde(skip)]
     has_reported_state: bool,
+    /// Dates the failure of an RDB save.
     last_save: LastSave,
     /// Whether the node reported in its last reply that an RDB save or an AOF write had failed.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -139,7 +140,9 @@ struct Setting {
 #[derive(Clone, Debug, Default)]
 pub struct NodeStates {
     pub(super) state_failures: BTreeMap<NodeId, StateFailure>,
-    pub(super) failed_saves: BTreeMap<NodeId, Option<MonotonicTime>>,
+    /// The nodes that reported in their last reply that an RDB save or an AOF write had failed. The time is that of the first poll that
+    /// showed a failed RDB save after a successful one.
+    pub failed_saves: BTreeMap<NodeId, Option<MonotonicTime>>,
     pub(super) persistence: BTreeMap<NodeId, Persistence>,
     /// The last poll that showed what a member saves to disk.
     pub persistence_seen_at: BTreeMap<NodeId, MonotonicTime>,
@@ -159,8 +162,6 @@ pub struct NodeStates {
     pub sync_progress: BTreeMap<NodeId, SyncProgress>,
     /// The replicas that lacked most keys when they were last compared with their primaries.
     pub lacking_keys: BTreeSet<NodeId>,
-    /// The nodes that reported in their last reply that an RDB save or an AOF write had failed.
-    pub failing_to_save: BTreeSet<NodeId>,
     /// The disputed claims of the nodes that do not reply.
     pub last_claims: BTreeMap<NodeId, Claim>,
     /// The availability zones of the nodes that do not reply.
@@ -216,9 +217,7 @@ impl NodeStateTracker {
             if let Some(replying) = view.replying_node(member.id) {
                 node.growth.update(replying);
             }
-            if member.info().is_some() {
-                node.has_failed_to_save = member.has_failed_to_save();
-            }
+            node.update_saves(member, view.polled_at);
             if member.info().is_some() && node.zone.as_deref() != member.availability_zone() {
                 node.zone = member.availability_zone().map(Arc::from);
             }
@@ -256,14 +255,10 @@ impl NodeStateTracker {
         let mut states = NodeStates::default();
         for (id, node) in self.nodes.iter() {
             states.state_failures.extend(node.state_failure.map(|failure| (*id, failure)));
-            match node.last_save {
-                LastSave::NeverSucceeded => {}
-                LastSave::Succeeded => _ = states.failed_saves.insert(*id, None),
-                LastSave::FailedAt(at) => _ = states.failed_saves.insert(*id, Some(at)),
-            }
-            // A state file of version 0.10.0 has only `last_save`.
-            if node.has_failed_to_save || matches!(node.last_save, LastSave::FailedAt(_)) {
-                states.failing_to_save.insert(*id);
+            if let LastSave::FailedAt(at) = node.last_save {
+                states.failed_saves.insert(*id, Some(at));
+            } else if node.has_failed_to_save {
+                states.failed_saves.insert(*id, None);
             }
             if let Some((persistence, at)) = node.persistence {
                 states.persistence.insert(*id, persistence);
@@ -349,12 +344,18 @@ impl NodeState {
         }
     }
 
-    fn update_persistence(&mut self, snapshot: &NodeSnapshot, now: MonotonicTime) {
+    fn update_saves(&mut self, member: &Member, now: MonotonicTime) {
+        let Some(snapshot) = member.snapshot_with_info() else { return };
+
+        self.has_failed_to_save = member.has_failed_to_save();
         match (snapshot.text("rdb_last_bgsave_status"), self.last_save) {
             (Some("ok"), _) => self.last_save = LastSave::Succeeded,
             (Some("err"), LastSave::Succeeded) => self.last_save = LastSave::FailedAt(now),
             _ => {}
         }
+    }
+
+    fn update_persistence(&mut self, snapshot: &NodeSnapshot, now: MonotonicTime) {
         match Persistence::from_snapshot(snapshot) {
             Some(reported) => self.persistence = Some((reported, now)),
             // The node replies, but what it saves is now unknown: its AOF is off, and it does not report its save points.

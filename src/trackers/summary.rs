@@ -89,8 +89,6 @@ pub struct HistorySummary {
     pub full_syncs: Vec<FullSyncs>,
     /// Node ids of the other configured clusters, as they were when they last shared no node with this one.
     pub separate_clusters: Arc<BTreeMap<Arc<str>, Arc<BTreeSet<NodeId>>>>,
-    /// When the last RDB save of a member failed; `None` if it succeeded. Members are missing until a poll shows a success.
-    pub failed_saves: BTreeMap<NodeId, Option<MonotonicTime>>,
     /// What each member saves to disk, as it last reported.
     pub persistence: BTreeMap<NodeId, Persistence>,
     /// Number of keys of each member at its last reply, and before it lost most of them.

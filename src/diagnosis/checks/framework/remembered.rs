@@ -201,12 +201,12 @@ pub(in crate::checks) fn enlarged_buffers(context: &Context<'_>, id: NodeId) -> 
 
 /// The moment at which an RDB save of a node failed after a successful one.
 pub(in crate::checks) fn failed_save(context: &Context<'_>, id: NodeId) -> Remembered<()> {
-    remember(context, context.history.failed_saves.get(&id).copied().flatten().map(|at| ((), at)))
+    remember(context, context.history.times.nodes.failed_saves.get(&id).copied().flatten().map(|at| ((), at)))
 }
 
 /// Whether a node reported in its last reply that an RDB save or an AOF write had failed.
 pub(in crate::checks) fn was_failing_to_save(context: &Context<'_>, id: NodeId) -> bool {
-    context.history.times.nodes.failing_to_save.contains(&id)
+    context.history.times.nodes.failed_saves.contains_key(&id)
 }
 
 /// The slots that a node claimed against its peers in its last reply. `None` while the node replies.
