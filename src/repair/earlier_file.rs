@@ -10,17 +10,21 @@ use super::key_file::file_reader::{Contents, KeyReader};
 use super::key_file::file_writer::{is_file_of_save, name_with_time};
 use super::session::Session;
 use rce_cluster::model::cluster_nodes::NodeId;
-use rce_diagnosis::operations::origin::{IncidentEnd, Origin};
+use rce_diagnosis::operations::origin::{IncidentEnd, Origin, Restored};
 use rce_diagnosis::operations::rejoin::links::ReplicaLink;
 use rce_polling::system_clock::wall_time;
 
 /// The extended attribute that records the end of the incident in which a file was saved. An attribute is used because it does not
 /// change the content of the file, and survives a rename.
 const END_ATTRIBUTE: &str = "user.redis-cluster-exporter.incident-end";
-const END_ATTRIBUTE_BYTES: usize = 512;
 
-/// The extended attribute of a file whose keys have all been restored.
+/// The extended attribute of a file whose keys have been restored.
 const RESTORED_ATTRIBUTE: &str = "user.redis-cluster-exporter.restored";
+
+/// The value of `RESTORED_ATTRIBUTE` that version 0.11.0 has written after a complete restore.
+const UNDATED_RESTORE: &[u8] = b"1";
+
+const MAX_ATTRIBUTE_BYTES: usize = 512;
 
 /// The size in bytes of the closing command in a file without keys. A file with any key or library has more bytes after its first
 /// command.
@@ -39,6 +43,7 @@ pub(super) struct EarlierFile {
     /// Whether the file was saved in the present incident of that member.
     pub(super) is_current: bool,
     pub(super) end: Option<IncidentEnd>,
+    pub(super) restored: Option<Restored>,
 }
 
 impl EarlierFile {
@@ -59,16 +64,17 @@ impl EarlierFile {
         };
 
         let end = read_end(path);
+        let restored = read_restored(path);
         let is_past = match (&end, &origin) {
             (Some(end), _) => {
                 let is_held = node.is_some_and(|id| session.had_hold_for(id));
-                end.is_followed_by_incident(link.as_ref(), is_held, wall_time())
+                end.is_followed_by_incident(link.as_ref(), is_held, restored.map(|it| it.at), wall_time())
             }
             (None, Some(origin)) => origin.is_before_incident(&session.view, link.as_ref(), wall_time()),
             (None, None) => true,
         };
         let is_empty = measure_keys(path).await.is_ok_and(|bytes| bytes <= END_COMMAND_BYTES);
-        Some(Self { path: path.to_owned(), origin, node, is_empty, is_current: !is_past, end })
+        Some(Self { path: path.to_owned(), origin, node, is_empty, is_current: !is_past, end, restored })
     }
 }
 
@@ -95,26 +101,31 @@ pub(super) fn record_end(path: &Path, end: &IncidentEnd) {
     setxattr(path, END_ATTRIBUTE, &value, XattrFlags::empty()).unwrap_or_default();
 }
 
-/// Marks the recorded end of a file's incident as restored. Does nothing if no end is recorded.
-pub(super) fn record_restore(path: &Path) {
-    if let Some(end) = read_end(path) {
-        record_end(path, &IncidentEnd { is_restored: true, ..end });
+/// Records that keys of a file were restored now. `is_complete` is whether those were all its keys.
+pub(super) fn record_restore(path: &Path, is_complete: bool) {
+    let was_complete = read_restored(path).is_some_and(|earlier| earlier.is_complete);
+    let restored = Restored { at: wall_time().as_seconds() as u64, is_complete: is_complete || was_complete };
+
+    let value = serde_json::to_vec(&restored).unwrap_or_default();
+    setxattr(path, RESTORED_ATTRIBUTE, &value, XattrFlags::empty()).unwrap_or_default();
+}
+
+fn read_restored(path: &Path) -> Option<Restored> {
+    let value = read_attribute(path, RESTORED_ATTRIBUTE)?;
+    if value == UNDATED_RESTORE {
+        return Some(Restored { at: 0, is_complete: true });
     }
-}
-
-/// Records that the cluster has got all keys of a file, which is then no longer their only copy.
-pub(super) fn record_complete_restore(path: &Path) {
-    setxattr(path, RESTORED_ATTRIBUTE, b"1", XattrFlags::empty()).unwrap_or_default();
-}
-
-pub(super) fn is_completely_restored(path: &Path) -> bool {
-    getxattr(path, RESTORED_ATTRIBUTE, &mut [0_u8; 1][..]).is_ok()
+    serde_json::from_slice(&value).ok()
 }
 
 fn read_end(path: &Path) -> Option<IncidentEnd> {
-    let mut value = [0_u8; END_ATTRIBUTE_BYTES];
-    let length = getxattr(path, END_ATTRIBUTE, &mut value[..]).ok()?;
-    serde_json::from_slice(&value[..length]).ok()
+    serde_json::from_slice(&read_attribute(path, END_ATTRIBUTE)?).ok()
+}
+
+fn read_attribute(path: &Path, name: &str) -> Option<Vec<u8>> {
+    let mut value = [0_u8; MAX_ATTRIBUTE_BYTES];
+    let length = getxattr(path, name, &mut value[..]).ok()?;
+    Some(value[..length].to_vec())
 }
 
 /// Reads the first command of a file, which has the origin. Returns empty contents if the file cannot be read.

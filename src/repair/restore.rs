@@ -12,7 +12,7 @@ use std::path::Path;
 use itertools::Itertools;
 
 use super::connection::{Connection, Consent};
-use super::earlier_file::{find_predecessor, record_complete_restore, record_restore};
+use super::earlier_file::{find_predecessor, record_restore};
 use super::error::{RepairError, Result};
 use super::key_file::batch::{Batch, HugeKey, quote_key};
 use super::key_file::file_reader::{Contents, KeyReader};
@@ -158,10 +158,7 @@ async fn verify_and_restore(session: &mut Session, path: &Path, arguments: &Rest
         confirm_file(session, &arguments.source, &contents).await?;
         let tally = restore_file(session, path, contents.keys, &slots).await?;
         result = Some(tally.to_string());
-        record_restore(path);
-        if contents.slots.is_subset(&slots) {
-            record_complete_restore(path);
-        }
+        record_restore(path, contents.slots.is_subset(&slots));
     }
 
     require_no_doubt(session, &doubtful, count_missing, result).await

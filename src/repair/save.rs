@@ -6,7 +6,7 @@ use std::path::Path;
 
 use super::connection::Connection;
 use super::disks::TEST_DISK;
-use super::earlier_file::{EarlierFile, give_name_to_newer, is_completely_restored, require_similar_size};
+use super::earlier_file::{EarlierFile, give_name_to_newer, require_similar_size};
 use super::error::{RepairError, Result};
 use super::key_file::batch::describe_vanished;
 use super::key_file::file_writer::{KeyWriter, is_file_of_save, name_with_time};
@@ -129,7 +129,7 @@ fn is_superseded(view: &ClusterView, earlier: &EarlierFile, target: &Target) -> 
     let has_incident = find_member(view, target).is_some_and(|node| {
         if node.link().is_some() { !is_replicated(view, node) } else { is_outdated_primary(view, node) }
     });
-    let is_done_with = !earlier.is_current || is_completely_restored(&earlier.path);
+    let is_done_with = !earlier.is_current || earlier.restored.is_some_and(|restored| restored.is_complete);
     earlier.is_empty || (has_incident && is_done_with)
 }
 

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::key_access::find_readable_slots;
 use counters::Counters;
 use incident::Circumstances;
-pub use incident::IncidentEnd;
+pub use incident::{IncidentEnd, Restored};
 pub use losses::Loss;
 use rce_cluster::model::cluster_nodes::{ClusterNodes, NodeId};
 use rce_cluster::model::cluster_view::ClusterView;

@@ -173,7 +173,7 @@ pub(super) async fn record_ends(session: &Session, files: &Files<'_>, has_missed
         if let Some(link) = read_link(session, id).await {
             let has_missed_keys = has_missed_keys && files.named == Some(id);
             let ended_at = wall_time().as_seconds() as u64;
-            record_end(path, &IncidentEnd { link: link.name, has_missed_keys, ended_at, is_restored: false });
+            record_end(path, &IncidentEnd { link: link.name, has_missed_keys, ended_at });
         }
     }
 }

@@ -56,17 +56,18 @@ fn incident_without_an_end_lasts_for_a_day() {
 #[test]
 fn next_incident_begins_with_another_link_or_a_later_hold() {
     let link = read_link(40_000, 60, 65);
-    let end =
-        IncidentEnd { link: link.name.clone(), has_missed_keys: false, ended_at: 0, is_restored: false };
-    let restored = IncidentEnd { is_restored: true, ..end.clone() };
+    let end = IncidentEnd { link: link.name.clone(), has_missed_keys: false, ended_at: 10 };
+    let earlier_restore = Some(9);
+    let later_restore = Some(10);
 
-    assert!(!restored.is_followed_by_incident(Some(&link), false, after_hours(100)));
-    assert!(end.is_followed_by_incident(Some(&read_link(40_001, 60, 5)), false, after_hours(0)));
-    assert!(end.is_followed_by_incident(None, false, after_hours(0)));
+    assert!(!end.is_followed_by_incident(Some(&link), false, later_restore, after_hours(100)));
+    assert!(end.is_followed_by_incident(Some(&read_link(40_001, 60, 5)), false, None, after_hours(0)));
+    assert!(end.is_followed_by_incident(None, false, None, after_hours(0)));
 
-    assert!(!end.is_followed_by_incident(Some(&link), true, after_hours(0)), "the steps are repeated");
-    assert!(end.is_followed_by_incident(Some(&link), true, after_hours(1)));
-    assert!(restored.is_followed_by_incident(Some(&link), true, after_hours(0)));
+    assert!(!end.is_followed_by_incident(Some(&link), true, None, after_hours(0)), "the steps are repeated");
+    assert!(!end.is_followed_by_incident(Some(&link), true, earlier_restore, after_hours(0)));
+    assert!(end.is_followed_by_incident(Some(&link), true, None, after_hours(1)));
+    assert!(end.is_followed_by_incident(Some(&link), true, later_restore, after_hours(0)));
 }
 
 #[test]

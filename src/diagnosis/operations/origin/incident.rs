@@ -65,20 +65,35 @@ pub struct IncidentEnd {
     pub has_missed_keys: bool,
     /// Seconds since the Unix epoch.
     pub ended_at: u64,
-    /// Whether the file has been restored since.
-    pub is_restored: bool,
 }
 
 impl IncidentEnd {
     /// Whether another incident has begun. `link` is the link that the node has now, and `is_held` whether its primary has a hold.
-    pub fn is_followed_by_incident(&self, link: Option<&ReplicaLink>, is_held: bool, now: WallTime) -> bool {
+    /// `restored_at` is the time of the last restore of the file, in seconds since the Unix epoch.
+    pub fn is_followed_by_incident(
+        &self,
+        link: Option<&ReplicaLink>,
+        is_held: bool,
+        restored_at: Option<u64>,
+        now: WallTime,
+    ) -> bool {
         if link.is_none_or(|link| link.name != self.link) {
             return true;
         }
 
         // The link survives a short freeze of its replica, so such an incident shows only in a new hold.
-        is_held && (self.is_restored || now.as_seconds() - self.ended_at as f64 > LONGEST_REPETITION)
+        let is_restored_since = restored_at.is_some_and(|at| at >= self.ended_at);
+        is_held && (is_restored_since || now.as_seconds() - self.ended_at as f64 > LONGEST_REPETITION)
     }
+}
+
+/// What `restore` records for a file.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub struct Restored {
+    /// The time of the last restore, in seconds since the Unix epoch.
+    pub at: u64,
+    /// Whether the cluster has got all keys of the file, which is then no longer their only copy.
+    pub is_complete: bool,
 }
 
 impl Origin {
