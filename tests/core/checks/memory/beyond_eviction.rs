@@ -57,6 +57,18 @@ fn finding_ends_when_the_resident_memory_stands_still() {
 }
 
 #[test]
+fn growth_of_the_resident_memory_does_not_continue_over_a_restart() {
+    let growing = (790..=910).step_by(20).map(|resident| cache(750, resident));
+    let restarted = cache(750, 915).info("m1", "run_id", "restarted");
+
+    let polls = watch(15, growing.chain([restarted]));
+
+    let [.., before, after] = &polls[..] else { panic!("too few polls") };
+    assert_eq!(before.findings(CODE).len(), 1);
+    assert!(after.is_clear(CODE));
+}
+
+#[test]
 fn resident_memory_that_jumps_wavers_or_follows_the_keys_is_bounded() {
     let jump = [800, 800, 900, 900, 900].map(|resident| cache(750, resident));
     let waves = [900, 910, 900, 910, 900, 910, 900, 910].map(|resident| cache(750, resident));
