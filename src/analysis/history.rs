@@ -25,7 +25,7 @@ use rce_cluster::parse::slow_log::SlowLog;
 use rce_diagnosis::checks::CheckResult;
 use rce_trackers::failover::ClientListResult;
 use rce_trackers::load::HotSlot;
-use rce_trackers::membership::IdsByCluster;
+use rce_trackers::membership::SeparateClusters;
 use rce_trackers::previous_poll::PreviousPoll;
 use rce_trackers::watched_keys::{KeyHistories, OwnReadCounter};
 use rce_trackers::{HistorySummary, Trackers};
@@ -99,15 +99,15 @@ impl History {
         self.alerts.forget_cluster();
     }
 
-    /// Remembers the node ids of each of the `others` that shares no node with this cluster. Returns the ids of all other clusters, each
+    /// Remembers the node ids of each of the `others` that shares no node with this cluster. Returns all other clusters, each
     /// from the last time that it was separate from this one.
     pub(crate) fn add_other_clusters(
         &mut self,
         view: &ClusterView,
         others: &[(Arc<str>, Arc<BTreeSet<NodeId>>)],
-    ) -> Arc<IdsByCluster> {
+    ) -> SeparateClusters {
         self.trackers.separate_clusters.update(view, others);
-        Arc::clone(&self.trackers.separate_clusters.ids)
+        self.trackers.separate_clusters.clone()
     }
 
     /// Adds the last findings about nodes that do not reply now.
@@ -209,7 +209,7 @@ impl History {
         summary: &HistorySummary,
         now: MonotonicTime,
     ) -> Arc<EventLog> {
-        let changes = summary.changes.iter().map(|event| Event::TopologyChanged(event.clone()));
+        let changes = summary.topology.changes.iter().map(|event| Event::TopologyChanged(event.clone()));
         let changes = changes.chain(self.trackers.take_events());
         for event in changes.chain(self.alerts.open.update(check_results, now)) {
             Arc::make_mut(&mut self.event_log).push(LoggedEvent { seen_at: now, event });

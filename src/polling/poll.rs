@@ -318,7 +318,7 @@ impl Poller {
         let holders = self
             .history
             .list_possible_holders()
-            .chain(result.history.times.nodes.list_with_emergency_values(&result.view));
+            .chain(result.history.node_states.list_with_emergency_values(&result.view));
         self.schedule.follow_settings(holders.filter_map(|id| result.view.member(id)?.replies_at()));
         self.key_counter.prepare_next_poll(&result, &mut self.schedule);
 
@@ -326,7 +326,11 @@ impl Poller {
             self.context.counters.count_error(error);
         }
         change_log::log_changes(previous.as_deref(), &result);
-        self.slot_move_log.log_changes(&result.cluster, &result.history.changes, result.view.polled_at);
+        self.slot_move_log.log_changes(
+            &result.cluster,
+            &result.history.topology.changes,
+            result.view.polled_at,
+        );
         self.problem_log.log_changes(&result);
         result
     }

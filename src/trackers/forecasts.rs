@@ -9,7 +9,7 @@ mod tracker;
 mod usage;
 mod usage_series;
 
-pub(crate) use buffer_growth::NodeBuffer;
 pub use facts::{Forecast, Resource, Usage, UsageDetail};
 pub(super) use tracker::ForecastTracker;
+pub use tracker::Forecasts;
 pub use usage_series::{SAMPLE_SECONDS, Trend, UsageSeries, WITHIN_HOURS};

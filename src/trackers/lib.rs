@@ -75,7 +75,6 @@ pub use resume::SHORT_ABSENCE;
 use rises::RiseTracker;
 use settings::{Outages, SettingTracker};
 use slots::{GapTracker, MemberFacts, SlotConflicts, update_conflicts};
-use summary::FactTimes;
 
 pub use summary::HistorySummary;
 
@@ -192,7 +191,7 @@ impl Trackers {
         // Nodes, slots and replication.
         let topology = self.topology.update(view, last, interval);
         let changes = &topology.changes;
-        let had_slots = topology.slots_served_at.is_some();
+        let had_slots = topology.had_slots();
         let last_with_slots = if had_slots { last } else { None };
         if !had_slots {
             self.unformed_at = replied_at;
@@ -206,9 +205,7 @@ impl Trackers {
         self.settings.update(view);
         update_conflicts(&mut self.slot_conflicts, view);
         let new_connections = self.new_connections.update(view);
-        let (replication_lags, lag_details) = self.replication.update(view);
-        let clock_offsets = self.replication.clocks(view);
-        let write_rates = self.replication.write_rates(view);
+        let replication = self.replication.update(view);
         let handover_requests = self.handover_requests.update(view, previous);
         let full_syncs =
             self.full_syncs.update(view, last, &new_restarts, &self.restarts.all, &handover_requests);
@@ -232,7 +229,7 @@ impl Trackers {
         let counter_rates = self.counter_rates.update(view);
         let hit_rates = self.hit_rates.update(view, previous);
         let write_pauses = self.write_pauses.update(view);
-        let loads = self.load.update(view, &clock_offsets, &full_syncs, &self.requests, limits);
+        let loads = self.load.update(view, &replication.clock_offsets, &full_syncs, &self.requests, limits);
         let signs = service_signs::complete_signs(view, &loads, &write_pauses, limits.node_response_seconds);
         if let Some(last) = last_with_slots {
             let facts = MemberFacts { signs: &signs, loads: &loads, pauses: &write_pauses };
@@ -262,60 +259,53 @@ impl Trackers {
         let requests = self.requests.update(view, changes, &conditions, limits);
         self.healthy_rates.update(view, &requests);
         let failover_traffic = self.traffic.update(view, changes, &topology.failovers, &requests, limits);
-        let forecasts = self.forecasts.update(view, limits, &loads, &write_rates);
+        let forecasts = self.forecasts.update(view, limits, &loads, &replication.write_rates);
         let shard_series = self.shard_series.update(view, last, &requests, &loads, interval);
 
         self.rises.update(view, &signs);
         let outages = Outages::new(view, &flushes, !data_losses.is_empty());
         let facts =
             WorkFacts { previous, migrations: &migrations, loads: &loads, stalls: &self.load.stalls.all };
-        let mut states = self.node_states.update(view, resolved_names, &outages, &facts, &self.client_writes);
+        let node_states =
+            self.node_states.update(view, resolved_names, &outages, &facts, &self.client_writes);
         let facts = LossFacts {
             changes,
             data_losses: &data_losses,
             moved_losses: &moved_losses,
             flushes: &flushes,
-            replicated: &states.replicated,
+            replicated: &node_states.replicated,
             writes: &self.client_writes,
         };
         let absences = self.absences.update(view, &facts);
 
         HistorySummary {
-            change_totals: topology.totals,
-            changes: topology.changes,
-            topology_changed_at: topology.changed_at,
-            had_slots,
-            failovers: topology.failovers,
-            restarts: Arc::clone(&self.restarts.all),
-            failed_since: topology.failed_since,
-            removed: topology.removed,
-            with_failed_replicas,
+            observed_since: self.observed_since,
             unformed_at: self.unformed_at,
-            forgotten_at: self.forgotten_nodes.forgotten_at.clone(),
+            topology,
+            node_states,
+            node_results: self.node_trackers.update(view),
+            restarts: Arc::clone(&self.restarts.all),
+            with_failed_replicas,
             returned_at: self.forgotten_nodes.returned_at.clone(),
-            separate_clusters: Arc::clone(&self.separate_clusters.ids),
-            state_failures: std::mem::take(&mut states.state_failures),
-            persistence: std::mem::take(&mut states.persistence),
-            followed_directions: states.directions_followed_at.keys().copied().collect(),
             resolved_names: resolved_names.clone(),
             slot_conflicts: self.slot_conflicts.clone(),
             new_connections,
-            replication_lags,
-            lag_details,
-            clock_offsets,
-            settled_write_rates: self.replication.settled_write_rates(view),
-            write_rates,
+            replication,
+            enlarged_buffers: BTreeMap::clone(&self.settings.enlarged_buffers),
             full_syncs,
+            handover_requests,
+            failed_handovers: self.failed_handovers.update(view),
             migrations,
             migrate_calls,
             migration_statuses: self.migration_statuses.clone(),
             transfers,
-            reshards: Arc::clone(&self.slot_transfers.reshards),
-            transfer_totals: self.slot_transfers.totals,
             key_histories: BTreeMap::clone(&self.key_histories),
             orphaned_keys: BTreeMap::clone(&self.orphaned_keys),
             moved_losses,
             data_losses,
+            absences,
+            kept_keys,
+            client_writes: self.client_writes.clone(),
             nodes_to_count: nodes_with_moves
                 .into_iter()
                 .chain(full_nodes)
@@ -323,7 +313,6 @@ impl Trackers {
                 .chain(heirs_of_orphans)
                 .collect(),
             fullest_slots,
-            node_results: self.node_trackers.update(view),
             sizes_of_keys_with_ttl: self.key_sizes.update(view),
             flushes,
             bus_queues: self.bus_queues.update(view, previous, &counter_rates),
@@ -335,32 +324,15 @@ impl Trackers {
             loads,
             stalls: self.load.stalls.all.clone(),
             requests,
-            healthy_rates: Arc::clone(&self.healthy_rates.owners),
+            healthy_rates: self.healthy_rates.clone(),
             failover_traffic,
-            unfound_primaries: self.traffic.list_unfound_primaries(),
-            is_traffic_returning: self.traffic.is_any_returning(),
             forecasts,
-            growing_buffers: self.forecasts.growing_buffers.clone(),
             shard_series,
-            times: FactTimes {
-                nodes: states,
-                observed_since: self.observed_since,
-                failed_handovers: self.failed_handovers.update(view),
-                handover_requests,
-                redirecting_changes: topology.redirecting_changes,
-                slots_served: topology.slots_served_at,
-                owned_slots: topology.owned_slots,
-                absences,
-                client_writes: self.client_writes.clone(),
-                kept_keys,
-                separate_clusters: Arc::clone(&self.separate_clusters.seen_at),
-                enlarged_buffers: BTreeMap::clone(&self.settings.enlarged_buffers),
-                healthy_rates: self.healthy_rates.seen_at,
-            },
-            // `History` fills in these three fields.
+            // `History` fills in these four fields.
             is_from_captures: false,
             event_log: Arc::default(),
             hot_slots: BTreeMap::new(),
+            separate_clusters: SeparateClusters::default(),
         }
     }
 

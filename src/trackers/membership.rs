@@ -6,5 +6,4 @@ mod forgotten_nodes;
 mod other_clusters;
 
 pub(super) use forgotten_nodes::ForgottenNodes;
-pub use other_clusters::IdsByCluster;
-pub(super) use other_clusters::SeparateClusters;
+pub use other_clusters::SeparateClusters;

@@ -14,4 +14,5 @@ pub(super) use failures::MigrateTracker;
 pub use failures::{FailedMigrate, MigrateCalls};
 pub(super) use progress::{MigrationTracker, update_statuses};
 pub(super) use transfers::SlotTransferTracker;
+pub use transfers::Transfers;
 pub use transfers::facts::{Reshard, SlotTransfer, TransferTotals};

@@ -139,11 +139,13 @@ struct Setting {
 /// The states of all nodes after a poll, with one map or set for each kind of state.
 #[derive(Clone, Debug, Default)]
 pub struct NodeStates {
-    pub(super) state_failures: BTreeMap<NodeId, StateFailure>,
+    /// The nodes that report `cluster_state:fail`.
+    pub state_failures: BTreeMap<NodeId, StateFailure>,
     /// The nodes that reported in their last reply that an RDB save or an AOF write had failed. The time is that of the first poll that
     /// showed a failed RDB save after a successful one.
     pub failed_saves: BTreeMap<NodeId, Option<MonotonicTime>>,
-    pub(super) persistence: BTreeMap<NodeId, Persistence>,
+    /// What each member saves to disk, as it last reported.
+    pub persistence: BTreeMap<NodeId, Persistence>,
     /// The last poll that showed what a member saves to disk.
     pub persistence_seen_at: BTreeMap<NodeId, MonotonicTime>,
     /// For each member, the first poll in which clients were redirected to it by an IP address, or by a host name that resolves.

@@ -14,7 +14,7 @@ pub use facts::{LagDetails, Pace, StreamRates};
 pub(super) use full_syncs::FullSyncTracker;
 pub use full_syncs::FullSyncs;
 pub(super) use lag::ReplicationTracker;
-pub use lag::{LagSource, ReplicationLag};
+pub use lag::{LagSource, ReplicationLag, ReplicationResults};
 pub(super) use sync_progress::SyncHistory;
 pub use sync_progress::{SyncPhase, SyncProgress};
 pub(super) use unstable_links::LinkHistory;

@@ -35,8 +35,7 @@ pub use facts::{
 pub use failing_redirects::is_idle;
 pub(super) use failing_redirects::list_idle_ends;
 pub(super) use fall::FallWatch;
-pub(super) use healthy_rates::HealthyRates;
-pub use healthy_rates::OwnerRate;
+pub use healthy_rates::{HealthyRates, OwnerRate};
 pub use rate_before_fault::{RateBeforeFault, compute_deviation, has_changed};
 pub(super) use tracker::{Conditions, RequestTracker};
 pub(super) use write_pauses::PauseTracker;

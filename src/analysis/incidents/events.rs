@@ -10,7 +10,7 @@ impl Incident {
     /// Copies the events that the incident lacks from the log. A reshard is one line, however many polls have shown that slots moved.
     pub(super) fn add_events(&mut self, poll: &PollFacts<'_>) {
         let log = &poll.summary.event_log;
-        let reshards = &poll.summary.reshards;
+        let reshards = &poll.summary.transfers.reshards;
         let mut new = log.newest_first();
         new.retain(|record| record.seen_at > self.events_until && !log.is_part_of_failover(record));
         new.retain(|record| !reshards.iter().any(|reshard| reshard.includes(record)));

@@ -39,7 +39,7 @@ fn list_losses(poll: &PollFacts<'_>) -> Vec<Loss> {
     for flush in summary.flushes.recent.iter().filter(|flush| flush.is_loss) {
         losses.push(Loss::from_keys(flush.seen_at, flush.keys));
     }
-    for loss in summary.times.nodes.lost_writes.values() {
+    for loss in summary.node_states.lost_writes.values() {
         losses.push(Loss { seen_at: loss.seen_at, keys: 0, writes: loss.commands });
     }
     losses

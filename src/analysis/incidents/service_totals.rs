@@ -70,7 +70,7 @@ impl ServiceTotals {
             self.proven.add_outage(&all, outage.period.seconds());
         }
 
-        let is_observed = poll.summary.had_slots && poll.view.count_reachable() > 0;
+        let is_observed = poll.summary.topology.had_slots() && poll.view.count_reachable() > 0;
         let failures = match poll.failures {
             Some(failures) if is_observed => failures,
             _ => {

@@ -51,7 +51,7 @@ impl OutageProof {
 
         if view.query_errors.iter().all(may_be_down) {
             let period = Period { from: now.minus(elapsed), until: now };
-            let had_slots = poll.summary.had_slots;
+            let had_slots = poll.summary.topology.had_slots();
             let new = Unreached { period, first_poll: now, last_blind_poll: None, had_slots };
             let unreached = self.0.insert(known.unwrap_or(new));
             unreached.period.until = now;
@@ -94,7 +94,8 @@ impl Unreached {
             return None;
         }
 
-        let has_served_before = self.had_slots || (poll.summary.had_slots && !is_new_cluster(view));
+        let has_served_before =
+            self.had_slots || (poll.summary.topology.had_slots() && !is_new_cluster(view));
         if !has_served_before {
             return None;
         }

@@ -70,8 +70,8 @@ impl Facts {
             events: Arc::clone(&history.event_log),
             due_alerts: due.map(|alert| (alert.check, alert.severity, alert.place.clone())).collect(),
             keys: history.key_histories.iter().map(|(id, history)| (*id, history.keys)).collect(),
-            persistence: history.persistence.clone(),
-            changed_settings: history.times.nodes.changed_settings.clone(),
+            persistence: history.node_states.persistence.clone(),
+            changed_settings: history.node_states.changed_settings.clone(),
             has_failures: incidents.iter().any(|incident| incident.harm.is_ongoing()),
         }
     }
@@ -225,14 +225,14 @@ mod tests {
             |history, _| set_keys(history, 0, 499),
             |history, _| set_keys(history, 0, 2001),
             |history, _| set_keys(history, 1, 100),
-            |history, _| _ = history.persistence.insert(id(0), Persistence::Nothing),
+            |history, _| _ = history.node_states.persistence.insert(id(0), Persistence::Nothing),
             |history, _| {
                 let setting = ChangedSetting {
                     before: "yes".to_owned(),
                     seen_at: MonotonicTime::default(),
                     is_in_outage: false,
                 };
-                history.times.nodes.changed_settings.insert((id(0), "appendonly".to_owned()), setting);
+                history.node_states.changed_settings.insert((id(0), "appendonly".to_owned()), setting);
             },
         ];
 

@@ -55,7 +55,7 @@ pub(super) static METRICS: &[Metric] = &[
         "node_full_in_seconds",
         "Forecast time until a resource reaches its limit; absent without a forecast",
         KnownNodeBy(&["resource"], |result, member, emit| {
-            for forecast in result.history.forecasts.iter().filter(|it| it.usage.node == member.id) {
+            for forecast in result.history.forecasts.all.iter().filter(|it| it.usage.node == member.id) {
                 emit(&[("resource", forecast.usage.resource.as_str())], forecast.seconds_left().into());
             }
         }),
@@ -88,7 +88,7 @@ pub(super) static METRICS: &[Metric] = &[
 /// Emits one ratio for each shard whose new primary replies. Of several failovers in a shard, the last in the list counts.
 fn emit_failover_traffic(result: &PollResult, emit: &mut EmitSample<'_>) {
     let mut by_shard = BTreeMap::new();
-    for traffic in &result.history.failover_traffic {
+    for traffic in &result.history.failover_traffic.shards {
         if let Some(primary) = result.view.member(traffic.new_primary)
             && primary.is_up()
             && let Some(ratio) = traffic.ratio()

@@ -162,13 +162,13 @@ pub(super) static METRICS: &[Metric] = &[
     Metric::counter(
         "failovers_total",
         "Failovers since the exporter started, planned or not: a replica took over the slots of its primary",
-        Cluster(|result| Some(result.history.change_totals.failovers.into())),
+        Cluster(|result| Some(result.history.topology.totals.failovers.into())),
     ),
     Metric::counter(
         "topology_changes_total",
         "Topology changes since the exporter started, by kind",
         ClusterBy(&["kind"], |result, emit| {
-            for (kind, count) in TopologyChange::KINDS.iter().zip(result.history.change_totals.changes) {
+            for (kind, count) in TopologyChange::KINDS.iter().zip(result.history.topology.totals.changes) {
                 emit(&[("kind", kind)], count.into());
             }
         }),
@@ -196,14 +196,14 @@ pub(super) static METRICS: &[Metric] = &[
         "Keys that slot migrations have moved since the exporter started. For atomic migrations, and for \
          slots that moved too fast to be counted, the number is estimated from the average keys per slot of \
          the source",
-        Cluster(|result| Some(SampleValue::Uint(result.history.transfer_totals.keys as u64))),
+        Cluster(|result| Some(SampleValue::Uint(result.history.transfers.totals.keys as u64))),
     ),
     Metric::counter(
         "migration_moved_bytes_total",
         "Bytes that slot migrations have moved since the exporter started. For atomic migrations, the target \
          reports the bytes (INFO). Otherwise the value is the moved keys times the average key size of the \
          source",
-        Cluster(|result| Some(SampleValue::Uint(result.history.transfer_totals.bytes as u64))),
+        Cluster(|result| Some(SampleValue::Uint(result.history.transfers.totals.bytes as u64))),
     ),
     Metric::gauge(
         "migration_moved_slots",
@@ -286,7 +286,7 @@ fn if_proven(result: &PollResult, count: u64) -> Option<SampleValue> {
 
 /// Emits a value of each pair of nodes between which slots move.
 fn emit_transfers(result: &PollResult, read: fn(&SlotTransfer) -> Option<f64>, emit: &mut EmitSample<'_>) {
-    for transfer in &result.history.transfers {
+    for transfer in &result.history.transfers.running {
         let [source, target] = [transfer.source, transfer.target].map(|id| result.view.member(id));
         if let (Some(source), Some(target), Some(value)) = (source, target, read(transfer))
             && (source.is_up() || target.is_up())

@@ -129,8 +129,14 @@ pub(super) static METRICS: &[Metric] = &[
         "Clock of the server minus clock of the exporter, accurate to half the duration of the fastest \
          query (TIME, and INFO server_time_usec)",
         KnownNode(|result, index| {
-            let (low, high) =
-                result.history.clock_offsets.get(index).copied().flatten()?.bounds(result.view.wall_clock);
+            let (low, high) = result
+                .history
+                .replication
+                .clock_offsets
+                .get(index)
+                .copied()
+                .flatten()?
+                .bounds(result.view.wall_clock);
             Some(SampleValue::Float(f64::midpoint(low, high)))
         }),
     ),

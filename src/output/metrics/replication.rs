@@ -23,13 +23,13 @@ pub(super) static METRICS: &[Metric] = &[
         "node_replication_lag_unreceived_bytes",
         "Part of the replication lag that the replica has not received: offset of the primary minus INFO \
          slave_read_repl_offset. The link is slow, or the replica is too busy to read",
-        KnownNode(|result, index| Some(result.history.lag_details.get(index)?.as_ref()?.unreceived?.into())),
+        KnownNode(|result, index| Some(lag(result, index)?.details?.unreceived?.into())),
     ),
     Metric::gauge(
         "node_replication_lag_unapplied_bytes",
         "Part of the replication lag that the replica has received and not applied: INFO slave_read_repl_offset \
          minus slave_repl_offset. The replica is paused, or a large write is still arriving",
-        KnownNode(|result, index| Some(result.history.lag_details.get(index)?.as_ref()?.unapplied?.into())),
+        KnownNode(|result, index| Some(lag(result, index)?.details?.unapplied?.into())),
     ),
     Metric::gauge(
         "node_replication_lag_seconds",
@@ -148,5 +148,5 @@ pub(super) static METRICS: &[Metric] = &[
 ];
 
 fn lag(result: &PollResult, index: usize) -> Option<ReplicationLag> {
-    *result.history.replication_lags.get(index)?
+    *result.history.replication.lags.get(index)?
 }

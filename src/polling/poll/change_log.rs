@@ -12,7 +12,7 @@ use rce_cluster::model::log_message;
 /// Logs what has changed since the `previous` poll.
 pub(super) fn log_changes(previous: Option<&ClusterView>, result: &PollResult) {
     let cluster = &*result.cluster;
-    for event in &result.history.changes {
+    for event in &result.history.topology.changes {
         log_event(cluster, event);
     }
 

@@ -49,7 +49,7 @@ impl ClientListReader {
             return;
         }
 
-        for traffic in &result.history.failover_traffic {
+        for traffic in &result.history.failover_traffic.shards {
             let is_due = traffic.is_missing && traffic.is_redirected() && traffic.clients.is_none();
             if is_due && let Some(old) = result.view.member(traffic.old_primary) {
                 let old = old.clone();

@@ -55,7 +55,7 @@ pub(crate) struct TopologyTracker {
 }
 
 /// Maximum number of failovers that are kept.
-pub(crate) const MAX_FAILOVERS: usize = 64;
+const MAX_FAILOVERS: usize = 64;
 
 /// How long a failover is kept, in seconds.
 const MAX_FAILOVER_AGE: f64 = 86_400.0;
@@ -68,20 +68,33 @@ const MAX_CHANGE_AGE: f64 = 3600.0;
 const MAX_UNSEEN_FAILOVERS: usize = 8;
 
 /// What is known about the topology after a poll.
-pub(crate) struct Topology {
+#[derive(Clone, Debug, Default)]
+pub struct Topology {
     /// The changes since the previous poll.
-    pub(crate) changes: Vec<NodeChange>,
-    pub(crate) totals: ChangeTotals,
-    pub(crate) changed_at: Option<MonotonicTime>,
+    pub changes: Vec<NodeChange>,
+    pub totals: ChangeTotals,
+    /// When the topology last changed; `None` if no change was seen.
+    pub changed_at: Option<MonotonicTime>,
     /// For each node, the time of its last change that makes its shard redirect clients with an outdated slot map.
-    pub(crate) redirecting_changes: BTreeMap<NodeId, MonotonicTime>,
-    pub(crate) failovers: Vec<Failover>,
-    pub(crate) failed_since: BTreeMap<NodeId, MonotonicTime>,
-    pub(crate) removed: BTreeSet<NodeId>,
+    pub redirecting_changes: BTreeMap<NodeId, MonotonicTime>,
+    /// The failovers of the last 24 hours, oldest first.
+    pub failovers: Vec<Failover>,
+    /// Since when a majority flags a member FAIL.
+    pub failed_since: BTreeMap<NodeId, MonotonicTime>,
+    /// The members in `failed_since` that were taken out of the cluster: primaries without slots, and replicas for which others have
+    /// joined since.
+    pub removed: BTreeSet<NodeId>,
     /// The last poll in which a node served slots.
-    pub(crate) slots_served_at: Option<MonotonicTime>,
+    pub slots_served_at: Option<MonotonicTime>,
     /// The slots of each last known owner, and when it last served them. Empty unless some slots are unassigned.
-    pub(crate) owned_slots: BTreeMap<NodeId, (SlotSet, MonotonicTime)>,
+    pub owned_slots: BTreeMap<NodeId, (SlotSet, MonotonicTime)>,
+}
+
+impl Topology {
+    /// Whether any remembered poll has shown a node that owns slots.
+    pub fn had_slots(&self) -> bool {
+        self.slots_served_at.is_some()
+    }
 }
 
 impl TopologyTracker {

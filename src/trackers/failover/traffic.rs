@@ -16,7 +16,7 @@ use crate::per_node::PerNode;
 use crate::recent::Recent;
 use crate::requests::NodeRequests;
 use crate::statistics::lower_median;
-use facts::{ClientListResult, FailoverTraffic};
+use facts::{ClientListResult, FailoverTraffic, TrafficAfterFailovers};
 use rce_cluster::model::check_limits::Limits;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
@@ -114,7 +114,7 @@ impl TrafficTracker {
         seen: &[Failover],
         requests: &[NodeRequests],
         limits: &Limits,
-    ) -> Vec<FailoverTraffic> {
+    ) -> TrafficAfterFailovers {
         for change in changes {
             if let Some(failover) = self.start_watching(view, change, requests) {
                 self.failovers.insert(change.id, failover);
@@ -157,17 +157,12 @@ impl TrafficTracker {
             }
         }
 
-        self.failovers.values().map(|failover| failover.traffic.clone()).collect()
-    }
-
-    /// Whether further polls must show that the missing commands of a shard are back.
-    pub(crate) fn is_any_returning(&self) -> bool {
-        self.failovers.values().any(|failover| failover.is_returning)
-    }
-
-    /// Lists the new primaries whose traffic is missing because clients have not found them yet.
-    pub(crate) fn list_unfound_primaries(&self) -> Vec<NodeId> {
-        self.failovers.iter().filter(|(_, it)| it.awaits_clients()).map(|(id, _)| *id).collect()
+        let unfound = self.failovers.iter().filter(|(_, failover)| failover.awaits_clients());
+        TrafficAfterFailovers {
+            shards: self.failovers.values().map(|failover| failover.traffic.clone()).collect(),
+            unfound_primaries: unfound.map(|(id, _)| *id).collect(),
+            is_returning: self.failovers.values().any(|failover| failover.is_returning),
+        }
     }
 
     /// Lists the new primaries that clients have not found yet, and those for which it is too early to tell.

@@ -40,6 +40,15 @@ struct ResourceHistory {
     measured: Option<Usage>,
 }
 
+/// The limits that nodes will reach, as of the last sample, which is up to a minute old.
+#[derive(Clone, Debug, Default)]
+pub struct Forecasts {
+    /// The earliest first.
+    pub all: Arc<[Forecast]>,
+    /// The buffer whose growth causes the forecast of a node's memory, or of the memory of its host.
+    pub growing_buffers: BTreeMap<NodeId, NodeBuffer>,
+}
+
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct ForecastTracker {
     started_at: Option<MonotonicTime>,
@@ -49,18 +58,15 @@ pub(crate) struct ForecastTracker {
     resources: BTreeMap<(NodeId, Resource), Box<ResourceHistory>>,
     #[serde(default)]
     buffers: BufferGrowth,
-    /// The growing buffer of each node whose memory forecast is caused by buffers.
     #[serde(skip)]
-    pub(crate) growing_buffers: BTreeMap<NodeId, NodeBuffer>,
-    #[serde(skip)]
-    forecasts: Arc<[Forecast]>,
+    forecasts: Forecasts,
     /// The time of the first poll since the exporter started.
     #[serde(skip)]
     first_poll_at: Option<MonotonicTime>,
 }
 
 impl ForecastTracker {
-    /// Adds a poll, and returns the forecasts of the last sample, the earliest first. `loads` and `write_rates` are by index of
+    /// Adds a poll, and returns the forecasts of the last sample. `loads` and `write_rates` are by index of
     /// the member.
     pub(crate) fn update(
         &mut self,
@@ -68,7 +74,7 @@ impl ForecastTracker {
         limits: &Limits,
         loads: &[NodeLoad],
         write_rates: &[Option<f64>],
-    ) -> Arc<[Forecast]> {
+    ) -> Forecasts {
         self.syncs.update(view);
 
         let passed = view.polled_at.seconds_since(*self.started_at.get_or_insert(view.polled_at));
@@ -100,9 +106,9 @@ impl ForecastTracker {
 
             let mut forecasts = self.forecast(view);
             self.name_growing_buffers(&mut forecasts, &Hosts::new(view, limits), view);
-            self.forecasts = forecasts.into();
+            self.forecasts.all = forecasts.into();
         }
-        Arc::clone(&self.forecasts)
+        self.forecasts.clone()
     }
 
     fn set_usage(&mut self, view: &ClusterView, all: Vec<Usage>) {
@@ -140,7 +146,7 @@ impl ForecastTracker {
 
     /// For each forecast whose growth is mostly buffers, sets the cause to the kind of buffer that has grown most.
     fn name_growing_buffers(&mut self, forecasts: &mut [Forecast], hosts: &Hosts<'_>, view: &ClusterView) {
-        self.growing_buffers.clear();
+        self.forecasts.growing_buffers.clear();
         for forecast in forecasts {
             let Usage { node: id, resource, .. } = forecast.usage;
             let (Some(trend), Some(member)) = (forecast.trend, view.member(id)) else { continue };
@@ -156,7 +162,7 @@ impl ForecastTracker {
             }
             if let Some(buffer) = self.buffers.find_fastest(&nodes, kinds, &trend) {
                 forecast.cause = buffer.kind.describe();
-                self.growing_buffers.insert(id, buffer);
+                self.forecasts.growing_buffers.insert(id, buffer);
             }
         }
     }

@@ -20,7 +20,7 @@ const MAX_AGE: f64 = 7200.0;
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct ForgottenNodes {
-    pub(crate) forgotten_at: BTreeMap<NodeId, MonotonicTime>,
+    forgotten_at: BTreeMap<NodeId, MonotonicTime>,
     pub(crate) returned_at: BTreeMap<NodeId, MonotonicTime>,
 }
 

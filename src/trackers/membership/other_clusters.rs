@@ -13,7 +13,7 @@ use rce_cluster::model::time::MonotonicTime;
 const MAX_AWAITED_SECONDS: f64 = 86_400.0;
 
 /// Node ids of other clusters, by cluster.
-pub type IdsByCluster = BTreeMap<Arc<str>, Arc<BTreeSet<NodeId>>>;
+type IdsByCluster = BTreeMap<Arc<str>, Arc<BTreeSet<NodeId>>>;
 
 /// The other clusters as they were when they last shared no node with this one.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -23,8 +23,9 @@ pub struct SeparateClusters {
     pub ids: Arc<IdsByCluster>,
     /// The nodes of this cluster when it last shared no node with another cluster. After a restart of the exporter, they show which
     /// nodes are foreign.
-    own_ids: BTreeSet<NodeId>,
-    pub(crate) seen_at: Arc<BTreeMap<Arc<str>, MonotonicTime>>,
+    own_ids: Arc<BTreeSet<NodeId>>,
+    /// For each other cluster, the last poll in which it shared no node with this one.
+    pub seen_at: Arc<BTreeMap<Arc<str>, MonotonicTime>>,
 }
 
 impl SeparateClusters {
@@ -44,7 +45,7 @@ impl SeparateClusters {
 
             are_all_separate = false;
             if self.seen_at.contains_key(name) && !self.ids.contains_key(name) {
-                Arc::make_mut(&mut self.ids).insert(Arc::clone(name), Arc::new(&**ids - &self.own_ids));
+                Arc::make_mut(&mut self.ids).insert(Arc::clone(name), Arc::new(&**ids - &*self.own_ids));
             }
         }
 
@@ -54,7 +55,7 @@ impl SeparateClusters {
             self.ids.contains_key(name) || view.polled_at.seconds_since(*at) > MAX_AWAITED_SECONDS
         });
         if are_all_separate && are_all_known && !self.own_ids.iter().copied().eq(view.ids()) {
-            self.own_ids = view.ids().collect();
+            self.own_ids = Arc::new(view.ids().collect());
         }
     }
 }

@@ -69,24 +69,33 @@ struct RunningTransfer {
     earlier_bytes: Option<f64>,
 }
 
+/// The slots that move now, and those that have moved.
+#[derive(Clone, Debug, Default)]
+pub struct Transfers {
+    /// One transfer for each pair of source and target that has open slots, or whose slots changed their owner since the previous poll.
+    pub running: Vec<SlotTransfer>,
+    /// The latest reshards, oldest first.
+    pub reshards: Arc<Vec<Reshard>>,
+    /// What has moved since the exporter started.
+    pub totals: TransferTotals,
+}
+
 #[derive(Clone, Debug, Default)]
 pub(crate) struct SlotTransferTracker {
     running: BTreeMap<(NodeId, NodeId), RunningTransfer>,
     /// Keys and bytes that have moved since the exporter started.
-    pub(crate) totals: TransferTotals,
+    totals: TransferTotals,
     /// The latest reshards, oldest first.
-    pub(crate) reshards: Arc<Vec<Reshard>>,
+    reshards: Arc<Vec<Reshard>>,
 }
 
 impl SlotTransferTracker {
-    /// Adds a view, and returns one transfer for each pair of source and target that has open slots, or whose slots changed their owner
-    /// since the previous view.
     pub(crate) fn update(
         &mut self,
         view: &ClusterView,
         replies: &PreviousPoll,
         migrations: &[OpenMigration],
-    ) -> Vec<SlotTransfer> {
+    ) -> Transfers {
         let previous = replies.view.as_deref();
         let mut open: BTreeMap<(NodeId, NodeId), Vec<&OpenMigration>> = BTreeMap::new();
         for migration in migrations {
@@ -124,7 +133,7 @@ impl SlotTransferTracker {
             transfers.push(transfer.summarize(&step));
             self.running.insert(pair, transfer);
         }
-        transfers
+        Transfers { running: transfers, reshards: Arc::clone(&self.reshards), totals: self.totals }
     }
 
     /// Adds a step in which something has moved to the last reshard, or begins a new one.

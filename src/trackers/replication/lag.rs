@@ -32,12 +32,21 @@ pub(crate) struct ReplicationTracker {
     progress: PerNode<ReplicaProgress>,
 }
 
+/// What the replication offsets and the clocks of the nodes show. Each list is by index of the member.
+#[derive(Clone, Debug, Default)]
+pub struct ReplicationResults {
+    /// `None` for primaries, and where the lag is unknown.
+    pub lags: Vec<Option<ReplicationLag>>,
+    /// The offset of each clock from the exporter's; `None` if the member did not report its time.
+    pub clock_offsets: Vec<Option<ClockOffset>>,
+    /// Bytes per second in each replication stream, over the last minute.
+    pub write_rates: Vec<Option<f64>>,
+    /// Like `write_rates`, but a rate keeps its value while it changes only a little.
+    pub settled_write_rates: Vec<Option<f64>>,
+}
+
 impl ReplicationTracker {
-    /// Adds a view and returns the lag of each member and its details, by its index; `None` for primaries and where it is unknown.
-    pub(crate) fn update(
-        &mut self,
-        view: &ClusterView,
-    ) -> (Vec<Option<ReplicationLag>>, Vec<Option<LagDetails>>) {
+    pub(crate) fn update(&mut self, view: &ClusterView) -> ReplicationResults {
         for member in &view.members {
             if let Some(snapshot) = &member.snapshot {
                 self.add_sample(member.id, snapshot);
@@ -53,8 +62,7 @@ impl ReplicationTracker {
             series.replica_offset = None;
         }
 
-        let mut lags = Vec::new();
-        let mut details = Vec::new();
+        let mut lags = Vec::with_capacity(view.members.len());
         for member in &view.members {
             let measured = self.compute_lag(view, member);
             if let Some(MeasuredLag { lag, applied }) = measured
@@ -65,26 +73,22 @@ impl ReplicationTracker {
                 primary.replica_offset = Some(lowest);
             }
 
-            lags.push(measured.map(|measured| measured.lag));
-            details.push(self.follow_replica(view, member, measured));
+            let details = self.follow_replica(view, member, measured);
+            lags.push(measured.map(|measured| ReplicationLag { details, ..measured.lag }));
         }
-        (lags, details)
+
+        let offsets = view.members.iter().map(|member| self.offsets.get(&member.id));
+        ReplicationResults {
+            lags,
+            clock_offsets: self.list_clock_offsets(view),
+            write_rates: offsets.clone().map(|series| series?.rate()).collect(),
+            settled_write_rates: offsets.map(|series| series?.settled_rate).collect(),
+        }
     }
 
-    /// Offset of each member's clock from the exporter's, by index of the member; `None` if it did not reply.
-    pub(crate) fn clocks(&self, view: &ClusterView) -> Vec<Option<ClockOffset>> {
+    fn list_clock_offsets(&self, view: &ClusterView) -> Vec<Option<ClockOffset>> {
         let clocks = view.members.iter().map(|member| member.info().and(self.clocks.get(&member.id)));
         clocks.map(|clock| Some(clock?.with_drift(view.polled_at))).collect()
-    }
-
-    /// Bytes per second of each member's replication stream, over the last minute; by index of the member.
-    pub(crate) fn write_rates(&self, view: &ClusterView) -> Vec<Option<f64>> {
-        view.members.iter().map(|member| self.offsets.get(&member.id)?.rate()).collect()
-    }
-
-    /// The write rate of each member, by its index, updated only when the measured rate differs from it by more than 15 %.
-    pub(crate) fn settled_write_rates(&self, view: &ClusterView) -> Vec<Option<f64>> {
-        view.members.iter().map(|member| self.offsets.get(&member.id)?.settled_rate).collect()
     }
 
     fn add_sample(&mut self, id: NodeId, snapshot: &NodeSnapshot) {
@@ -148,7 +152,8 @@ impl ReplicationTracker {
         let bytes = (primary_offset - applied.offset as f64).max(0.0) as u64;
         let seconds = lag_seconds(primary_offsets, applied.offset, applied.at, bytes);
         let is_older = primary_offsets.starts_after(applied.offset);
-        let lag = ReplicationLag { bytes, seconds, is_older, source: LagSource::ReplicaOffset };
+        let lag =
+            ReplicationLag { bytes, seconds, is_older, source: LagSource::ReplicaOffset, details: None };
         Some(MeasuredLag { lag, applied })
     }
 
@@ -170,7 +175,8 @@ impl ReplicationTracker {
         let bytes = now.offset.saturating_sub(offset);
         let seconds = lag_seconds(primary_offsets, offset, now.at, bytes);
         let is_older = primary_offsets.starts_after(offset);
-        let lag = ReplicationLag { bytes, seconds, is_older, source: LagSource::LastKnownOffset };
+        let lag =
+            ReplicationLag { bytes, seconds, is_older, source: LagSource::LastKnownOffset, details: None };
         Some(MeasuredLag { lag, applied: OffsetSample { at: now.at, offset } })
     }
 }
@@ -212,6 +218,8 @@ pub struct ReplicationLag {
     pub is_older: bool,
     /// How the lag was calculated.
     pub source: LagSource,
+    /// `None` while the link is down.
+    pub details: Option<LagDetails>,
 }
 
 impl ReplicationLag {

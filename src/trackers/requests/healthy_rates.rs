@@ -10,10 +10,12 @@ use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::slots::SlotSet;
 use rce_cluster::model::time::MonotonicTime;
 
+/// The requests of each owner of slots when the cluster was last healthy.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct HealthyRates {
-    pub(crate) owners: Arc<[OwnerRate]>,
-    pub(crate) seen_at: Option<MonotonicTime>,
+pub struct HealthyRates {
+    pub owners: Arc<[OwnerRate]>,
+    /// The last healthy poll; `None` if there was none.
+    pub seen_at: Option<MonotonicTime>,
 }
 
 impl HealthyRates {

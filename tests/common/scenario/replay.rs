@@ -148,7 +148,7 @@ fn assert_nothing_is_taken_for_fine(
     what: &str,
 ) {
     // One poll cannot show that a link which is up is unstable. The lag is reported or unknown in its place.
-    let misses_breaks = exporter.polls == 1 && !full.history.times.nodes.unstable_links.is_empty();
+    let misses_breaks = exporter.polls == 1 && !full.history.node_states.unstable_links.is_empty();
     let is_linked = late.view.members.iter().all(|node| node.link().is_none_or(|link| link.up));
 
     for (mut code, finding) in list_findings(full) {

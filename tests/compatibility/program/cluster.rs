@@ -141,7 +141,7 @@ fn add_long_history(result: &mut PollResult) {
     ])]);
     result.history.loads[0].slow_log = parse_slow_log(&slow_log, None).map(|entries| Ok(entries.into()));
 
-    result.history.failover_traffic.push(FailoverTraffic {
+    result.history.failover_traffic.shards.push(FailoverTraffic {
         promoted_at: START,
         new_primary: new.id,
         old_primary: old.id,
@@ -160,7 +160,7 @@ fn add_long_history(result: &mut PollResult) {
         limit: 1.0,
         detail: UsageDetail::Seconds(1.0),
     };
-    result.history.forecasts =
+    result.history.forecasts.all =
         [Forecast { usage, trend: None, cause: "writes", is_only_shard: false }].into();
 }
 

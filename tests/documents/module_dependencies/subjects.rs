@@ -162,45 +162,38 @@ fn only_checks_quote_the_codes_of_checks() {
 const DIRECT_FIELDS: &[&str] = &[
     // Measured up to the current poll.
     "bus_queues",
-    "clock_offsets",
     "counter_rates",
     "forecasts",
-    "growing_buffers",
     "hit_rates",
     "hot_slots",
     "is_from_captures",
-    "is_traffic_returning",
-    "lag_details",
     "loads",
     "migration_statuses",
     "node_results",
-    "replication_lags",
+    "replication",
     "requests",
     "resolved_names",
-    "settled_write_rates",
     "signs",
     "slot_conflicts",
-    "unfound_primaries",
     "write_pauses",
-    "write_rates",
     // Events and states that contain their times.
     "data_losses",
     "failover_traffic",
-    "failovers",
+    "topology.failovers",
     "flushes",
     "full_syncs",
     "migrate_calls",
     "migrations",
     "moved_losses",
     "orphaned_keys",
-    "reshards",
+    "transfers",
     "restarts",
     "returned_at",
     "service",
     "stalls",
-    "state_failures",
+    "node_states.state_failures",
     // Without it, a failed node is reported.
-    "removed",
+    "topology.removed",
     // Without it, a cluster that has no replicas is taken to be meant so.
     "with_failed_replicas",
     // Without it, keys with a TTL are taken to be as large as the others.
@@ -211,6 +204,9 @@ const DIRECT_FIELDS: &[&str] = &[
     "fullest_slots",
 ];
 
+/// Fields of the history of which checks may read only some parts directly.
+const MIXED_FIELDS: [&str; 2] = ["node_states", "topology"];
+
 #[test]
 fn checks_read_remembered_facts_only_with_their_age_or_as_never_seen() {
     let is_check = |file: &&SourceFile| {
@@ -220,8 +216,15 @@ fn checks_read_remembered_facts_only_with_their_age_or_as_never_seen() {
 
     let mut read = BTreeSet::new();
     for file in read_sources().iter().filter(is_check) {
-        for ((_, path), (_, field)) in file.paths.iter().zip(&file.paths[1..]) {
-            if *path == ["history"] && file.code.contains(&format!(".history.{}", field[0])) {
+        for (index, ((_, path), (_, field))) in file.paths.iter().zip(&file.paths[1..]).enumerate() {
+            if *path != ["history"] || !file.code.contains(&format!(".history.{}", field[0])) {
+                continue;
+            }
+
+            if MIXED_FIELDS.contains(&field[0].as_str()) {
+                let (_, part) = &file.paths[index + 2];
+                read.insert(format!("{}.{}", field[0], part[0]));
+            } else {
                 read.insert(field[0].clone());
             }
         }

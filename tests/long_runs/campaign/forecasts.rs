@@ -60,7 +60,7 @@ pub(crate) fn scenario(_: &Results) {
         );
     }
 
-    let memory = result.history.forecasts.iter().find(|it| it.usage.resource == Resource::Memory);
+    let memory = result.history.forecasts.all.iter().find(|it| it.usage.resource == Resource::Memory);
     let forecast = memory.expect("a forecast").seconds_left() / 60.0;
     let mut refused = None;
     for later in 1..60 {

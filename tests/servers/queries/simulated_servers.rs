@@ -92,7 +92,7 @@ async fn healthy_clusters_have_no_findings_and_growing_counters() {
             info.text("total_commands_processed").unwrap().parse::<u64>().unwrap()
         };
         assert!(commands(&second) > commands(&first));
-        assert!(second.history.replication_lags.iter().flatten().count() > 0, "replicas have a lag");
+        assert!(second.history.replication.lags.iter().flatten().count() > 0, "replicas have a lag");
     }
 
     assert!(fleet.heard_by_all().tables >= 4 * CLUSTERS.nodes() as u64);

@@ -99,7 +99,7 @@ const MAX_PLANNED_HANDOVERS: usize = 2;
 const MAX_STOP_DELAY: f64 = 60.0;
 
 fn evaluate(context: &Context<'_>) -> CheckState {
-    let failovers = &context.history.failovers;
+    let failovers = &context.history.topology.failovers;
     let now = context.view.polled_at;
     if context.is_first_poll() {
         return Unknown("the first poll shows no change".to_owned());

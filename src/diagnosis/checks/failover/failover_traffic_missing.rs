@@ -27,8 +27,8 @@ pub(in crate::checks) static CHECK: Check = check! {
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {
-    let missing = context.history.failover_traffic.iter().filter(|traffic| traffic.is_missing);
-    let may_be_back = context.history.is_traffic_returning;
+    let missing = context.history.failover_traffic.shards.iter().filter(|traffic| traffic.is_missing);
+    let may_be_back = context.history.failover_traffic.is_returning;
     CheckState::from_findings(missing.filter_map(|traffic| build_finding(context, traffic)))
         .or_unknown(may_be_back.then_some("further polls must show whether the commands of a shard are back"))
 }

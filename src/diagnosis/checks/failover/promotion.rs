@@ -66,7 +66,7 @@ pub fn describe_broken_link(context: &Context<'_>, replica: &Member) -> Option<S
 /// The bytes by which a replica is behind; 0 if that is not known.
 pub fn find_lag(context: &Context<'_>, replica: &Member) -> u64 {
     let lag =
-        context.view.index_of(replica.id).and_then(|index| *context.history.replication_lags.get(index)?);
+        context.view.index_of(replica.id).and_then(|index| *context.history.replication.lags.get(index)?);
     lag.map_or(0, |lag| lag.bytes)
 }
 

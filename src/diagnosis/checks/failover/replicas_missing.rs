@@ -167,7 +167,7 @@ fn add_steps(
     // A failed primary that this one replaced counts as a stopped replica, although it follows nobody until it returns. So does a
     // failed primary for which this one may hold back full syncs.
     let replaced = context.view.members.iter().filter(|member| {
-        let is_missing = member.is_failed && !context.history.removed.contains(&member.id);
+        let is_missing = member.is_failed && !context.history.topology.removed.contains(&member.id);
         let is_replaced = context.view.find_successor(member).is_some_and(|it| it.id == primary.id);
         let is_protected = member.is_primary() && protected.iter().any(|it| it.id == member.id);
         is_missing && (is_replaced || is_protected)

@@ -18,7 +18,7 @@ pub(in crate::checks) static CHECK: Check = check! {
 
 fn evaluate(context: &Context<'_>) -> CheckState {
     let mut findings = Vec::new();
-    for forecast in context.history.forecasts.iter() {
+    for forecast in context.history.forecasts.all.iter() {
         let Some(finding) = build_finding(context, forecast) else { continue };
         let caused_by = if forecast.is_urgent() { Some("full_within_hours") } else { finding.caused_by };
         findings.push(Finding { caused_by, ..finding });
@@ -91,7 +91,7 @@ pub(super) fn build_finding(context: &Context<'_>, forecast: &Forecast) -> Optio
 /// Selects the steps for a memory forecast. If a buffer of the node grows, they deal with that buffer. Otherwise they look for the
 /// largest keys.
 fn with_steps_for_memory(context: &Context<'_>, finding: Finding, usage: &Usage, limit: &str) -> Finding {
-    let buffer = context.history.growing_buffers.get(&usage.node);
+    let buffer = context.history.forecasts.growing_buffers.get(&usage.node);
     if let Some(buffer) = buffer
         && let Some(node) = context.replying_node(buffer.node)
     {

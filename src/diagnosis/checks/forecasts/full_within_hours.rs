@@ -17,7 +17,7 @@ pub(in crate::checks) static CHECK: Check = check! {
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {
-    let urgent = context.history.forecasts.iter().filter(|forecast| forecast.is_urgent());
+    let urgent = context.history.forecasts.all.iter().filter(|forecast| forecast.is_urgent());
     let mut findings =
         urgent.filter_map(|forecast| full_within_days::build_finding(context, forecast)).collect_vec();
     let limit = context.limits.certificate_remaining_seconds.min(WITHIN_HOURS);

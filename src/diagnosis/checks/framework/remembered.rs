@@ -39,13 +39,13 @@ fn remember<T>(context: &Context<'_>, seen: Option<(T, MonotonicTime)>) -> Remem
 
 /// Returns for how many seconds this exporter process has observed the cluster, counted from the first reply of any node.
 pub(in crate::checks) fn observed_seconds(context: &Context<'_>) -> f64 {
-    context.history.times.observed_since.map_or(0.0, |since| context.view.polled_at.seconds_since(since))
+    context.history.observed_since.map_or(0.0, |since| context.view.polled_at.seconds_since(since))
 }
 
 /// Whether a state that was first seen at `first_seen` may have begun long before, because the exporter did not observe the cluster
 /// earlier.
 pub(in crate::checks) fn may_be_older(context: &Context<'_>, first_seen: MonotonicTime) -> bool {
-    context.history.times.observed_since.is_none_or(|since| first_seen <= since)
+    context.history.observed_since.is_none_or(|since| first_seen <= since)
 }
 
 /// Returns a sentence that warns that an event may be older than `first_seen`, if the exporter only began to observe the cluster at that
@@ -54,7 +54,7 @@ pub(in crate::checks) fn describe_late_sight(
     context: &Context<'_>,
     first_seen: MonotonicTime,
 ) -> &'static str {
-    if context.history.times.observed_since != Some(first_seen) {
+    if context.history.observed_since != Some(first_seen) {
         return "";
     }
     "It happened at that time or earlier, because the exporter had just started."
@@ -94,14 +94,14 @@ pub(in crate::checks) fn last_key_loss(context: &Context<'_>, id: NodeId) -> Rem
 
 /// The persistence settings that a node last reported.
 pub(in crate::checks) fn last_persistence(context: &Context<'_>, id: NodeId) -> Remembered<Persistence> {
-    let seen_at = context.history.times.nodes.persistence_seen_at.get(&id).copied();
-    remember(context, context.history.persistence.get(&id).copied().zip(seen_at))
+    let seen_at = context.history.node_states.persistence_seen_at.get(&id).copied();
+    remember(context, context.history.node_states.persistence.get(&id).copied().zip(seen_at))
 }
 
 /// How old the RDB file and the keys of a node were at its last reply. The ages are known only while the node or its primary does not
 /// reply.
 pub(in crate::checks) fn find_copy_times(context: &Context<'_>, id: NodeId) -> Option<CopyTimes> {
-    context.history.times.nodes.copy_times.get(&id).copied()
+    context.history.node_states.copy_times.get(&id).copied()
 }
 
 /// The value that a setting had before its last change; the age is that of the change.
@@ -110,7 +110,7 @@ pub(in crate::checks) fn setting_before_change<'a>(
     id: NodeId,
     name: &str,
 ) -> Remembered<&'a str> {
-    let change = context.history.times.nodes.changed_settings.get(&(id, name.to_owned()));
+    let change = context.history.node_states.changed_settings.get(&(id, name.to_owned()));
     remember(context, change.map(|change| (&*change.before, change.seen_at)))
 }
 
@@ -118,8 +118,7 @@ pub(in crate::checks) fn setting_before_change<'a>(
 pub(in crate::checks) fn was_changed_in_outage(context: &Context<'_>, id: NodeId, name: &str) -> bool {
     context
         .history
-        .times
-        .nodes
+        .node_states
         .changed_settings
         .get(&(id, name.to_owned()))
         .is_some_and(|change| change.is_in_outage)
@@ -128,7 +127,7 @@ pub(in crate::checks) fn was_changed_in_outage(context: &Context<'_>, id: NodeId
 /// Whether a replica has the last writes of the primary `id`, which does not reply. If so, the age is that of the primary's last reply. The
 /// result is `NeverSeen` if the primary may have confirmed more writes since then.
 pub(in crate::checks) fn replicated_writes(context: &Context<'_>, id: NodeId) -> Remembered<bool> {
-    let seen = context.history.times.nodes.replicated.get(&id).and_then(|replicated| match *replicated {
+    let seen = context.history.node_states.replicated.get(&id).and_then(|replicated| match *replicated {
         Replicated::UpTo(at) => Some((true, at)),
         Replicated::Incompletely => Some((false, context.view.polled_at)),
         Replicated::Unknown => None,
@@ -143,107 +142,104 @@ pub(in crate::checks) fn measure_own_writes(
     node: &Member,
     other: &Member,
 ) -> Option<u64> {
-    context.history.times.client_writes.measure_own_writes(node, other)
+    context.history.client_writes.measure_own_writes(node, other)
 }
 
 /// What has happened since a node last had the keys of its shard; never seen if it has them now, or if its shard is unknown.
 pub(in crate::checks) fn absence(context: &Context<'_>, id: NodeId) -> Remembered<Absence> {
-    remember(
-        context,
-        context.history.times.absences.get(&id).map(|absence| (*absence, context.view.polled_at)),
-    )
+    remember(context, context.history.absences.get(&id).map(|absence| (*absence, context.view.polled_at)))
 }
 
 /// Lists the nodes that have kept keys from their time as replicas, in slots that their primaries have lost.
 pub(in crate::checks) fn list_kept_keys<'a>(context: &Context<'a>) -> &'a BTreeMap<NodeId, KeptKeys> {
-    &context.history.times.kept_keys
+    &context.history.kept_keys
 }
 
 /// Whether a node has kept keys in slots that its primary has lost, and the new owners of these slots may lack those keys.
 pub(in crate::checks) fn has_kept_keys(context: &Context<'_>, id: NodeId) -> bool {
-    matches!(context.history.times.kept_keys.get(&id), Some(KeptKeys::Unserved { .. }))
+    matches!(context.history.kept_keys.get(&id), Some(KeptKeys::Unserved { .. }))
 }
 
 /// What a node was doing at its last reply before its latest silence; never seen if it did nothing notable.
 pub(in crate::checks) fn work_before_silence<'a>(context: &Context<'a>, id: NodeId) -> Remembered<&'a Work> {
-    remember(context, context.history.times.nodes.work_before_silence.get(&id).map(|(work, at)| (work, *at)))
+    remember(context, context.history.node_states.work_before_silence.get(&id).map(|(work, at)| (work, *at)))
 }
 
 /// The last writes that a node has deleted when it became a replica, or has lost in a restart.
 pub(in crate::checks) fn lost_writes<'a>(context: &Context<'a>, id: NodeId) -> Remembered<&'a LostWrites> {
-    remember(context, context.history.times.nodes.lost_writes.get(&id).map(|loss| (loss, loss.seen_at)))
+    remember(context, context.history.node_states.lost_writes.get(&id).map(|loss| (loss, loss.seen_at)))
 }
 
 /// The link of a replica, if the polls up to this one show it as unstable.
 pub(in crate::checks) fn find_unstable_link(context: &Context<'_>, id: NodeId) -> Option<UnstableLink> {
-    context.history.times.nodes.unstable_links.get(&id).copied()
+    context.history.node_states.unstable_links.get(&id).copied()
 }
 
 /// How the full sync of a replica is going, if the polls up to this one show that.
 pub(in crate::checks) fn find_sync_progress(context: &Context<'_>, id: NodeId) -> Option<SyncProgress> {
-    context.history.times.nodes.sync_progress.get(&id).copied()
+    context.history.node_states.sync_progress.get(&id).copied()
 }
 
 /// Whether a replica lacked most keys when it was last compared with its primary.
 pub(in crate::checks) fn has_lacked_keys(context: &Context<'_>, id: NodeId) -> bool {
-    context.history.times.nodes.lacking_keys.contains(&id)
+    context.history.node_states.lacking_keys.contains(&id)
 }
 
 /// Whether a node got a new address in a restart, and still reports the former address as its own.
 pub(in crate::checks) fn has_old_address(context: &Context<'_>, id: NodeId) -> bool {
-    context.history.times.nodes.with_old_address.contains(&id)
+    context.history.node_states.with_old_address.contains(&id)
 }
 
 /// The moment at which the replication buffers of a node were last enlarged.
 pub(in crate::checks) fn enlarged_buffers(context: &Context<'_>, id: NodeId) -> Remembered<()> {
-    remember(context, context.history.times.enlarged_buffers.get(&id).map(|at| ((), *at)))
+    remember(context, context.history.enlarged_buffers.get(&id).map(|at| ((), *at)))
 }
 
 /// The moment at which an RDB save of a node failed after a successful one.
 pub(in crate::checks) fn failed_save(context: &Context<'_>, id: NodeId) -> Remembered<()> {
-    remember(context, context.history.times.nodes.failed_saves.get(&id).copied().flatten().map(|at| ((), at)))
+    remember(context, context.history.node_states.failed_saves.get(&id).copied().flatten().map(|at| ((), at)))
 }
 
 /// Whether a node reported in its last reply that an RDB save or an AOF write had failed.
 pub(in crate::checks) fn was_failing_to_save(context: &Context<'_>, id: NodeId) -> bool {
-    context.history.times.nodes.failed_saves.contains_key(&id)
+    context.history.node_states.failed_saves.contains_key(&id)
 }
 
 /// The slots that a node claimed against its peers in its last reply. `None` while the node replies.
 pub(in crate::checks) fn find_last_claim<'a>(context: &Context<'a>, id: NodeId) -> Option<&'a Claim> {
-    context.history.times.nodes.last_claims.get(&id)
+    context.history.node_states.last_claims.get(&id)
 }
 
 /// The first poll in which a majority flagged a node as FAIL.
 pub(in crate::checks) fn first_failure(context: &Context<'_>, id: NodeId) -> Remembered<()> {
-    remember(context, context.history.failed_since.get(&id).map(|at| ((), *at)))
+    remember(context, context.history.topology.failed_since.get(&id).map(|at| ((), *at)))
 }
 
 /// The last change of the topology.
 pub(in crate::checks) fn last_topology_change(context: &Context<'_>) -> Remembered<()> {
-    remember(context, context.history.topology_changed_at.map(|at| ((), at)))
+    remember(context, context.history.topology.changed_at.map(|at| ((), at)))
 }
 
 /// The last change in a shard after which its nodes redirect clients that have an older slot map.
 pub(in crate::checks) fn last_redirecting_change(context: &Context<'_>, shard: &str) -> Remembered<()> {
-    let changes = context.history.times.redirecting_changes.iter();
+    let changes = context.history.topology.redirecting_changes.iter();
     let own = changes.filter(|(id, _)| context.view.member(**id).is_some_and(|node| *node.shard == *shard));
     remember(context, own.map(|(_, at)| ((), *at)).max())
 }
 
 /// The requests for a handover that the nodes have received in the last hour, oldest first.
 pub(in crate::checks) fn list_handover_requests<'a>(context: &Context<'a>) -> &'a [HandoverRequests] {
-    &context.history.times.handover_requests
+    &context.history.handover_requests
 }
 
 /// The last poll in which a node served slots.
 pub(in crate::checks) fn last_owners(context: &Context<'_>) -> Remembered<()> {
-    remember(context, context.history.times.slots_served.map(|at| ((), at)))
+    remember(context, context.history.topology.slots_served_at.map(|at| ((), at)))
 }
 
 /// The slots of which a node is the last known owner. The history keeps them only while some slots are unassigned.
 pub(in crate::checks) fn last_owned_slots<'a>(context: &Context<'a>, id: NodeId) -> Remembered<&'a SlotSet> {
-    remember(context, context.history.times.owned_slots.get(&id).map(|(slots, at)| (slots, *at)))
+    remember(context, context.history.topology.owned_slots.get(&id).map(|(slots, at)| (slots, *at)))
 }
 
 /// The last poll in which the cluster was not formed yet: its nodes replied, and none had ever owned slots.
@@ -254,7 +250,7 @@ pub(in crate::checks) fn last_unformed(context: &Context<'_>) -> Remembered<()> 
 /// The first poll in which clients could follow redirects to a node, because it was announced by an IP address or by a host name that
 /// resolved.
 pub(in crate::checks) fn followed_directions(context: &Context<'_>, id: NodeId) -> Remembered<()> {
-    remember(context, context.history.times.nodes.directions_followed_at.get(&id).map(|at| ((), *at)))
+    remember(context, context.history.node_states.directions_followed_at.get(&id).map(|at| ((), *at)))
 }
 
 /// The node ids of the configured cluster `name`, from the last poll in which it had no node in common with this cluster.
@@ -262,13 +258,16 @@ pub(in crate::checks) fn separate_cluster<'a>(
     context: &Context<'a>,
     name: &str,
 ) -> Remembered<&'a BTreeSet<NodeId>> {
-    let ids = context.history.separate_clusters.get(name).map(|ids| &**ids);
-    remember(context, ids.zip(context.history.times.separate_clusters.get(name).copied()))
+    let ids = context.history.separate_clusters.ids.get(name).map(|ids| &**ids);
+    remember(context, ids.zip(context.history.separate_clusters.seen_at.get(name).copied()))
 }
 
 /// The commands per second of each owner when the cluster was last healthy.
 pub(in crate::checks) fn healthy_rates<'a>(context: &Context<'a>) -> Remembered<&'a [OwnerRate]> {
-    remember(context, context.history.times.healthy_rates.map(|at| (&*context.history.healthy_rates, at)))
+    remember(
+        context,
+        context.history.healthy_rates.seen_at.map(|at| (&*context.history.healthy_rates.owners, at)),
+    )
 }
 
 /// Finds the longest stall of a node that has a known cause and has ended after `since`.
@@ -288,19 +287,19 @@ pub(in crate::checks) fn bytes_written(context: &Context<'_>, node: Node<'_>) ->
         return None;
     }
 
-    let rate = (*context.history.settled_write_rates.get(node.index)?)?;
+    let rate = (*context.history.replication.settled_write_rates.get(node.index)?)?;
     Some((rate * context.limits.backlog_write_seconds) as u64)
 }
 
 /// The availability zone that a node reports, or has reported last.
 pub(in crate::checks) fn last_zone<'a>(context: &Context<'a>, node: &'a Member) -> Option<&'a str> {
     node.availability_zone()
-        .or_else(|| context.history.times.nodes.last_zones.get(&node.id).map(|zone| &**zone))
+        .or_else(|| context.history.node_states.last_zones.get(&node.id).map(|zone| &**zone))
 }
 
 /// The `used_memory` of a primary before it has grown suddenly.
 pub(in crate::checks) fn memory_before_surge(context: &Context<'_>, id: NodeId) -> Remembered<u64> {
-    Remembered::new(context.history.times.nodes.memory_before_surge.get(&id).copied(), context.view.polled_at)
+    Remembered::new(context.history.node_states.memory_before_surge.get(&id).copied(), context.view.polled_at)
 }
 
 /// The contents of a primary before its memory last grew.
@@ -308,7 +307,7 @@ pub(in crate::checks) fn memory_before_growth<'a>(
     context: &Context<'a>,
     id: NodeId,
 ) -> Remembered<&'a Contents> {
-    remember(context, context.history.times.nodes.memory_before_growth.get(&id).map(|it| (it, it.at)))
+    remember(context, context.history.node_states.memory_before_growth.get(&id).map(|it| (it, it.at)))
 }
 
 /// The requests for a handover that a primary has received in the last ten minutes, and that have changed no role.
@@ -316,5 +315,5 @@ pub(in crate::checks) fn find_failed_handovers(
     context: &Context<'_>,
     primary: NodeId,
 ) -> Option<FailedHandovers> {
-    context.history.times.failed_handovers.get(&primary).copied()
+    context.history.failed_handovers.get(&primary).copied()
 }

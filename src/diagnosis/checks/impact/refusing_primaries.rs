@@ -22,7 +22,7 @@ pub(in crate::checks) fn lastingly_refusing_primaries<'a>(context: &Context<'a>)
     let mut uptimes = context.replying_primaries().filter_map(|node| node.snapshot.uptime_seconds());
     let is_any_starting = uptimes.any(|uptime| (uptime as f64) < REJOIN_SECONDS);
     refusing.retain(|member| {
-        let Some(failure) = context.history.state_failures.get(&member.id) else { return false };
+        let Some(failure) = context.history.node_states.state_failures.get(&member.id) else { return false };
         context.view.polled_at.seconds_since(failure.since) >= REJOIN_SECONDS
             || (failure.may_be_older && !is_any_starting)
     });

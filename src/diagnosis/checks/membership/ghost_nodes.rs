@@ -57,7 +57,7 @@ fn ghost_reason(context: &Context<'_>, member: &Member) -> Option<&'static str> 
     if is_forgotten_by_most(context, member) {
         return Some("most nodes have forgotten it");
     }
-    if !member.is_primary() && context.history.removed.contains(&member.id) {
+    if !member.is_primary() && context.history.topology.removed.contains(&member.id) {
         return Some("failed, and another replica has joined in its place");
     }
     (member.is_failed && member.is_primary() && member.slots.is_empty()).then_some("failed and without slots")

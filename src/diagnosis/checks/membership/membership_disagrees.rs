@@ -202,6 +202,7 @@ fn find_large_lag(context: &Context<'_>, primary: &Member, address: &Address) ->
     let line = replication.replicas.iter().find(|line| line.has_address(address) && line.acked_offset > 0)?;
     let lag =
         context.replying_node(primary.id)?.unsigned("master_repl_offset")?.saturating_sub(line.acked_offset);
-    let written = (*context.history.write_rates.get(context.view.index_of(primary.id)?)?).unwrap_or(0.0);
+    let written =
+        (*context.history.replication.write_rates.get(context.view.index_of(primary.id)?)?).unwrap_or(0.0);
     (lag as f64 > context.limits.replication_lag_bytes as f64 + written).then_some(lag)
 }

@@ -226,6 +226,7 @@ fn find_present_primary<'a>(context: &Context<'a>, id: NodeId) -> Option<&'a Mem
     if let Some(other) = view.primaries().find(|other| other.shard == member.shard && other.id != id) {
         return Some(other);
     }
-    let last = context.history.failovers.iter().rfind(|failover| failover.old_primary == member.label)?;
+    let last =
+        context.history.topology.failovers.iter().rfind(|failover| failover.old_primary == member.label)?;
     view.member_by_label(&last.new_primary)
 }

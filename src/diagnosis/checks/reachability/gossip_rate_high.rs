@@ -51,7 +51,7 @@ const RATE_SECONDS: f64 = 65.0;
 /// Whether a node gave or received slots in the time that its rate covers.
 fn has_moved_slots(context: &Context<'_>, node: Node<'_>) -> bool {
     let window = RATE_SECONDS + context.interval.as_secs_f64();
-    context.history.reshards.iter().any(|reshard| {
+    context.history.transfers.reshards.iter().any(|reshard| {
         context.view.polled_at.seconds_since(reshard.progressed_at) <= window
             && reshard.involves(&node.member.label)
     })

@@ -49,7 +49,7 @@ fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {
 fn evaluate(context: &Context<'_>) -> CheckState {
     let failed =
         context.view.members.iter().filter(|node| node.is_failed && node.announced_address.is_some());
-    let failed = failed.filter(|node| node.is_up() || !context.history.removed.contains(&node.id));
+    let failed = failed.filter(|node| node.is_up() || !context.history.topology.removed.contains(&node.id));
     CheckState::from_findings(failed.map(|member| build_finding(context, member)))
 }
 

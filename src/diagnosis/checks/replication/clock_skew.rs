@@ -141,7 +141,13 @@ fn list_clocks<'a>(context: &Context<'a>) -> Vec<OffsetBounds<'a>> {
 }
 
 fn offset_bounds<'a>(context: &Context<'_>, node: Node<'a>) -> Option<OffsetBounds<'a>> {
-    let (low, high) =
-        context.history.clock_offsets.get(node.index).copied().flatten()?.bounds(context.view.wall_clock);
+    let (low, high) = context
+        .history
+        .replication
+        .clock_offsets
+        .get(node.index)
+        .copied()
+        .flatten()?
+        .bounds(context.view.wall_clock);
     Some(OffsetBounds { node, low, high })
 }

@@ -22,7 +22,7 @@ pub(in crate::checks) fn estimate_full_sync(context: &Context<'_>, node: Node<'_
         return None;
     }
 
-    let rate = (*context.history.settled_write_rates.get(node.index)?)?;
+    let rate = (*context.history.replication.settled_write_rates.get(node.index)?)?;
     let dataset = node.snapshot.dataset_memory().or_else(|| node.counted_memory())?;
     let mut seconds = (dataset as f64 / SYNC_SPEED).max(node.amount("rdb_last_bgsave_time_sec") as f64);
     if has_overflowed(context, node) {

@@ -36,7 +36,7 @@ pub(super) fn has_grace(context: &Context<'_>, replica: &Member, pace: Pace, max
 /// Whether applications have read from a replica lately.
 pub(super) fn has_readers(context: &Context<'_>, replica: &Member) -> bool {
     let now = context.view.polled_at;
-    let mut failovers = context.history.failovers.iter();
+    let mut failovers = context.history.topology.failovers.iter();
     if failovers
         .any(|it| it.old_primary == replica.label && now.duration_since(it.seen_at) < TIME_OF_OLD_RATES)
     {

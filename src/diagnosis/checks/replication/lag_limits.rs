@@ -29,7 +29,8 @@ fn find_critical_limit(context: &Context<'_>, replica: &LaggingReplica<'_>) -> O
     }
 
     let primary = replica.primary;
-    let written_per_second = context.history.write_rates.get(primary.index).copied().flatten().unwrap_or(0.0);
+    let written_per_second =
+        context.history.replication.write_rates.get(primary.index).copied().flatten().unwrap_or(0.0);
     for (size, ratio) in [
         (primary.unsigned("repl_backlog_size"), limits.replication_lag_backlog_ratio),
         (primary.replica_buffer_limit(), limits.replication_lag_output_buffer_ratio),

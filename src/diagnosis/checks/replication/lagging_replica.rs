@@ -26,13 +26,14 @@ impl<'a> LaggingReplica<'a> {
     /// the last known lag counts while its primary sends to it.
     pub(super) fn from_index(context: &Context<'a>, index: usize) -> Option<Self> {
         let member = &context.view.members[index];
+        let lag = find_replication_lag(context, index)?;
         let replica = Self {
             member,
             node: context.replying_node(member.id),
             primary: context.replying_node(member.primary?)?,
             connection: context.view.connection_at_primary(member),
-            lag: find_replication_lag(context, index)?,
-            details: context.history.lag_details.get(index).copied().flatten().unwrap_or_default(),
+            lag,
+            details: lag.details.unwrap_or_default(),
         };
         (replica.is_exact() || replica.connection.is_some()).then_some(replica)
     }
@@ -77,5 +78,5 @@ pub(super) fn evaluate_lags<'a>(
 }
 
 pub fn find_replication_lag(context: &Context<'_>, index: usize) -> Option<ReplicationLag> {
-    *context.history.replication_lags.get(index)?
+    *context.history.replication.lags.get(index)?
 }

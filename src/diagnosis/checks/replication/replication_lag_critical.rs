@@ -80,7 +80,8 @@ fn find_critical_lag(context: &Context<'_>, replica: &LaggingReplica<'_>) -> Opt
     let buffer = primary.replica_buffer_limit();
     let buffer = buffer.map(|size| BufferShare::new(size, limits.replication_lag_output_buffer_ratio));
     let absolute = limits.replication_lag_critical_bytes;
-    let written_per_second = context.history.write_rates.get(primary.index).copied().flatten().unwrap_or(0.0);
+    let written_per_second =
+        context.history.replication.write_rates.get(primary.index).copied().flatten().unwrap_or(0.0);
 
     let mut exceeded = Vec::new();
     if lag.bytes > absolute {

@@ -152,7 +152,7 @@ fn add_reason(
     is_cut_off: bool,
     since: f64,
 ) -> Finding {
-    let rate = context.history.write_rates.get(primary.index).copied().flatten();
+    let rate = context.history.replication.write_rates.get(primary.index).copied().flatten();
     let backlog = primary.unsigned("repl_backlog_size");
     let holds = backlog.zip(rate.filter(|rate| *rate > 0.0)).map(|(size, rate)| size as f64 / rate);
 

@@ -73,7 +73,7 @@ pub(super) fn evaluate_silent_stream(context: &Context<'_>, replica: &Member) ->
         return None;
     }
 
-    let Some(rate) = context.history.write_rates.get(primary.index).copied().flatten() else {
+    let Some(rate) = context.history.replication.write_rates.get(primary.index).copied().flatten() else {
         return Some(Unknown(format!(
             "{replica} receives nothing, and it is not known yet whether {primary} runs writes"
         )));

@@ -97,8 +97,12 @@ fn find_ignored_redirects(context: &Context<'_>, node: Node<'_>) -> Option<Findi
     );
     let details = "Clients do not follow the redirects. A client probably runs without cluster mode.";
 
-    let is_old_primary =
-        context.history.failover_traffic.iter().any(|it| it.is_missing && it.old_primary == node.member.id);
+    let is_old_primary = context
+        .history
+        .failover_traffic
+        .shards
+        .iter()
+        .any(|it| it.is_missing && it.old_primary == node.member.id);
     let caused_by = is_old_primary.then_some("failover_traffic_missing");
     let finding = Finding { caused_by, ..Finding::new(Subject::node(node.member), headline) }
         .with_details(details)

@@ -191,7 +191,7 @@ fn add_replying_owner(
     let refuses_clients = (requests.is_impaired || !member.is_up()) && refuses_new_clients(context, member);
     let is_proven = *service == NodeService::Paused
         || requests.is_locked_out()
-        || context.history.unfound_primaries.contains(&member.id)
+        || context.history.failover_traffic.unfound_primaries.contains(&member.id)
         || refuses_clients;
     let wrong_logins = requests.latest.as_ref().map_or(0.0, |latest| latest.wrong_logins);
     let is_suspected =
@@ -229,7 +229,9 @@ fn add_past_gaps(context: &Context<'_>, all: &mut ClientFailures, owners: &[Serv
     let now = context.view.polled_at;
     let Some(previous) = context.previous.view.as_ref().map(|view| view.polled_at) else { return };
 
-    for failover in history.failovers.iter().filter(|it| it.seen_at == now && it.uncovered_seconds > 0.0) {
+    for failover in
+        history.topology.failovers.iter().filter(|it| it.seen_at == now && it.uncovered_seconds > 0.0)
+    {
         let new = context.view.member_by_label(&failover.new_primary);
         all.blocked.add_if(true, new.map_or(&SlotSet::new(), |new| &new.slots));
     }

@@ -173,7 +173,8 @@ fn classify_write_rate(context: &Context<'_>, labels: &BTreeSet<Arc<str>>) -> Fl
     let mut last_minute = 0.0;
     let mut latest = 0.0;
     for node in context.replying_primaries().filter(|node| labels.contains(&node.member.label)) {
-        last_minute += context.history.write_rates.get(node.index).copied().flatten().unwrap_or(0.0);
+        last_minute +=
+            context.history.replication.write_rates.get(node.index).copied().flatten().unwrap_or(0.0);
         latest += context.rate_since_last_reply(node, "master_repl_offset").unwrap_or(0.0);
     }
     Fluctuation::from_rates(last_minute, Some(latest))

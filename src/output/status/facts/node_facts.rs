@@ -77,7 +77,7 @@ impl<'a> NodeFacts<'a> {
             memory_limit: snapshot.and_then(NodeSnapshot::memory_limit),
             fragmentation: find_fragmentation(result, member),
             replication: snapshot.and_then(|snapshot| snapshot.replication.as_ref().ok()),
-            lag: result.history.replication_lags.get(index).copied().flatten(),
+            lag: result.history.replication.lags.get(index).copied().flatten(),
             bus_messages_per_second: rates.and_then(|rates| rates.get(Counter::GossipMessages)),
         }
     }

@@ -24,8 +24,7 @@ pub(in crate::status) fn format_migrations(result: &PollResult) -> impl Iterator
         let age = migration.started_at.map_or(0.0, |at| result.view.polled_at.seconds_since(at).max(0.0));
         let mechanism = migration.mechanism.as_str();
         let age = format_seconds(age);
-        let at_least =
-            if migration.started_at == result.history.times.observed_since { "at least " } else { "" };
+        let at_least = if migration.started_at == result.history.observed_since { "at least " } else { "" };
         format!("{slots} from {source} to {target} by {mechanism}, open for {at_least}{age}{keys}")
     })
 }
@@ -33,7 +32,7 @@ pub(in crate::status) fn format_migrations(result: &PollResult) -> impl Iterator
 /// Returns one line per pair of nodes between which slots move: `from a:1 to b:1: 120 slots moved, 3500 keys/s, 1.2 MB/s,
 /// 45 % done, 3 min left`.
 pub(in crate::status) fn format_transfers(result: &PollResult) -> impl Iterator<Item = String> {
-    result.history.transfers.iter().map(|transfer| {
+    result.history.transfers.running.iter().map(|transfer| {
         let [source, target] = [transfer.source, transfer.target].map(|id| node_label(&result.view, id));
         let slots = format_count(transfer.moved_slots, "slot");
         format!("from {source} to {target}: {slots} moved{}", describe_speed(transfer))
@@ -42,8 +41,9 @@ pub(in crate::status) fn format_transfers(result: &PollResult) -> impl Iterator<
 
 /// Returns one sentence about the reshard that is in progress, if there is one.
 pub(in crate::status) fn format_running_reshard(result: &PollResult) -> Option<String> {
-    let reshard = result.history.reshards.last().filter(|last| last.continues_at(result.view.polled_at))?;
-    let speed = match &result.history.transfers[..] {
+    let reshard =
+        result.history.transfers.reshards.last().filter(|last| last.continues_at(result.view.polled_at))?;
+    let speed = match &result.history.transfers.running[..] {
         [] => return None,
         [only] => describe_speed(only),
         _ => String::new(),

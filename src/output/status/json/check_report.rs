@@ -171,7 +171,7 @@ fn impact_to_json(impact: &Impact) -> Json {
 }
 
 fn transfers_to_json(result: &PollResult) -> Vec<Json> {
-    let transfers = result.history.transfers.iter().map(|transfer| {
+    let transfers = result.history.transfers.running.iter().map(|transfer| {
         json!({
             "source": node_label(&result.view, transfer.source),
             "target": node_label(&result.view, transfer.target),

@@ -23,7 +23,7 @@ const MAX_EVENTS: usize = 40;
 /// Renders the section. `api` is the path of the cluster in the JSON API, which returns all events.
 pub(super) fn render_section(result: &PollResult, api: &str, now: Now) -> Markup {
     let events = EventLog::newest_first(&result.history.event_log);
-    let lines = fold_events(&events, &result.history.reshards, &result.history.event_log);
+    let lines = fold_events(&events, &result.history.transfers.reshards, &result.history.event_log);
     html! {
         section #events aria-labelledby="events-title" {
             h2 #events-title { "Events" }

@@ -49,3 +49,14 @@ impl FailoverTraffic {
 
 /// The clients that a node redirects, or why they are not known.
 pub type ClientListResult = Result<RedirectedClients, &'static str>;
+
+/// The traffic of the shards that have failed over lately.
+#[derive(Clone, Debug, Default)]
+pub struct TrafficAfterFailovers {
+    /// The shards that had enough commands before their failover for a comparison.
+    pub shards: Vec<FailoverTraffic>,
+    /// The new primaries that get fewer commands than expected, because some clients have not found them yet.
+    pub unfound_primaries: Vec<NodeId>,
+    /// Whether the commands of a shard seem to be back, but further polls must confirm that.
+    pub is_returning: bool,
+}

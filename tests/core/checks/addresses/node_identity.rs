@@ -82,7 +82,7 @@ fn temporarily_missing_address_is_not_a_change() {
     let mut history = History::default();
     let mut changes = |cluster: &Cluster| {
         let result = analyze(&AddressTranslator::default(), &cluster.replies(), &mut history);
-        result.history.changes.into_iter().map(|event| event.change).collect::<Vec<_>>()
+        result.history.topology.changes.into_iter().map(|event| event.change).collect::<Vec<_>>()
     };
 
     assert_eq!(changes(&cluster), []);
@@ -104,7 +104,7 @@ fn host_name_instead_of_address_is_not_a_change() {
     for naming in [&by_address, &by_name, &by_address] {
         let result = analyze(naming, &cluster.replies(), &mut history);
 
-        assert_eq!(result.history.changes, []);
+        assert_eq!(result.history.topology.changes, []);
         let label = &result.view.member(cluster.id("m1")).unwrap().label;
         assert_eq!(label.starts_with("one.example:"), naming.prefer_hostnames, "{label}");
     }

@@ -135,7 +135,7 @@ fn state_of_another_cluster_is_not_used() {
 
         let checked = timeline.poll(&with_keys(other.clone(), &["m1", "r1"], 0), 1);
         assert!(checked.findings(LOST).is_empty());
-        assert!(checked.0.history.changes.is_empty());
+        assert!(checked.0.history.topology.changes.is_empty());
         assert!(list_events(&checked).iter().all(|event| !format!("{event:?}").contains(LOST)));
         assert_eq!(timeline.poll(&other, 3).firing(), [""; 0]);
     }

@@ -247,7 +247,7 @@ fn promoted_replica_gets_the_slots_that_stayed_with_its_primary() {
     let checked = timeline.poll(&left_behind, 2);
 
     assert!(checked.finding(UNCOVERED).summary.contains("10.0.0.4:6379, its former replica, has taken over"));
-    assert_eq!(checked.0.history.change_totals.failovers, 1);
+    assert_eq!(checked.0.history.topology.totals.failovers, 1);
     let steps = [&["Give the slots to `10.0.0.4:6379`"][..], &RESCUING].concat();
     checked.assert_steps(UNCOVERED, &steps);
 

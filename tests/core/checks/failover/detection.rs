@@ -8,12 +8,12 @@ use crate::common::simulated_cluster::Cluster;
 
 /// Old and new primary of the last failover, and the seconds without a live owner.
 fn failover(checked: &CheckedPoll) -> (String, String, f64) {
-    let last = checked.0.history.failovers.last().unwrap();
+    let last = checked.0.history.topology.failovers.last().unwrap();
     (last.old_primary.to_string(), last.new_primary.to_string(), last.uncovered_seconds)
 }
 
 fn count_failovers(checked: &CheckedPoll) -> u64 {
-    checked.0.history.change_totals.failovers
+    checked.0.history.topology.totals.failovers
 }
 
 #[test]

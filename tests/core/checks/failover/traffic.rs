@@ -112,7 +112,7 @@ fn missing_share_is_reported_until_the_traffic_is_back() {
     assert_eq!(returned_after(&back), [165.0]);
 
     assert!(traffic.run(120, &[OTHERS]).is_clear(CODE), "the failover does not explain what ends later");
-    assert!(traffic.poll(900, &[]).0.history.failover_traffic.is_empty());
+    assert!(traffic.poll(900, &[]).0.history.failover_traffic.shards.is_empty());
 }
 
 #[test]

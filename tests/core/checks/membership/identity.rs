@@ -122,14 +122,14 @@ fn new_cluster_behind_the_seed_name_is_watched_with_one_event_and_no_finding() {
     assert_eq!(member_count(&checked), 6);
     assert!(checked.0.view.member(new.id("m1")).is_some());
     assert!(checked.0.view.member(old.id("m1")).is_none());
-    let events = &checked.0.history.changes;
+    let events = &checked.0.history.topology.changes;
     assert!(
         matches!(&events[..], [event] if matches!(event.change, TopologyChange::ClusterReplaced { .. })),
         "{events:?}"
     );
 
     let checked = analyzer.replies(&later(&new, 10).replies());
-    assert!(checked.0.history.changes.is_empty());
+    assert!(checked.0.history.topology.changes.is_empty());
     assert_eq!(checked.firing(), Vec::<&str>::new());
 }
 

@@ -10,7 +10,7 @@ use crate::common::simulated_cluster::{Cluster, Server};
 
 /// The only transfer of a poll.
 fn transfer(checked: &CheckedPoll) -> &SlotTransfer {
-    match &checked.0.history.transfers[..] {
+    match &checked.0.history.transfers.running[..] {
         [one] => one,
         transfers => panic!("{} transfers: {transfers:#?}", transfers.len()),
     }
@@ -54,18 +54,18 @@ fn slots_that_are_open_for_milliseconds_count_with_the_mean_of_the_source() {
 
     assert_eq!(transfer(&checked).moved_slots, 100);
     assert_eq!(transfer(&checked).keys_per_second, Some(20.0));
-    assert_eq!(checked.0.history.transfer_totals.keys.round(), 100.0);
+    assert_eq!(checked.0.history.transfers.totals.keys.round(), 100.0);
 
     let done = analyzer.poll(&with_data(10).assign("m2", 0..=99));
-    assert!(done.0.history.transfers.is_empty());
-    assert_eq!(done.0.history.transfer_totals.keys.round(), 100.0);
+    assert!(done.0.history.transfers.running.is_empty());
+    assert_eq!(done.0.history.transfers.totals.keys.round(), 100.0);
 }
 
 #[test]
 fn failover_moves_no_slots() {
     let mut analyzer = Analyzer::new();
     analyzer.poll(&with_data(0));
-    assert!(analyzer.poll(&with_data(5).promote("r1")).0.history.transfers.is_empty());
+    assert!(analyzer.poll(&with_data(5).promote("r1")).0.history.transfers.running.is_empty());
 }
 
 #[test]
@@ -86,7 +86,7 @@ fn atomic_migration_shows_what_the_target_has_received() {
         // 200 slots have 200 keys of 1000 bytes.
         assert_eq!(transfer.done_ratio, Some(0.5), "{server:?}");
         assert_eq!(transfer.seconds_left, Some(10.0), "{server:?}");
-        assert_eq!(checked.0.history.transfer_totals.bytes, 100_000.0);
+        assert_eq!(checked.0.history.transfers.totals.bytes, 100_000.0);
     }
 }
 
@@ -106,5 +106,5 @@ fn impossible_key_counts_do_not_overflow() {
     let checked = poll(5, 0);
 
     assert_eq!(transfer(&checked).done_ratio, Some(1.0));
-    assert!(checked.0.history.transfer_totals.keys >= largest as f64);
+    assert!(checked.0.history.transfers.totals.keys >= largest as f64);
 }

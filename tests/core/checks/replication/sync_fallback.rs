@@ -31,7 +31,7 @@ fn fallback_to_sync_is_reported_in_place_of_a_lag() {
 
         assert_eq!(checked.finding(CODE).situation, "psync_refused");
         assert!(checked.findings("replication_lag").is_empty());
-        assert_eq!(checked.0.history.replication_lags.iter().flatten().count(), 2, "the other replicas");
+        assert_eq!(checked.0.history.replication.lags.iter().flatten().count(), 2, "the other replicas");
     }
 }
 

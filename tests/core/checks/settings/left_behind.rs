@@ -59,7 +59,7 @@ fn full_coverage_is_set_back_when_the_shard_is_back() {
 
     // Each poll reads the settings of the nodes that have an emergency value.
     let count_followed =
-        |it: &CheckedPoll| it.0.history.times.nodes.list_with_emergency_values(&it.0.view).len();
+        |it: &CheckedPoll| it.0.history.node_states.list_with_emergency_values(&it.0.view).len();
     assert_eq!(count_followed(&back), 4);
     assert_eq!(count_followed(&set_back), 0);
 }

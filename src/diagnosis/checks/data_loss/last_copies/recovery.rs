@@ -109,7 +109,7 @@ fn can_serve_old_keys(context: &Context<'_>, replica: &Member, primary: &Member)
 /// Whether a replica that does not reply may still run, with keys in its memory.
 fn may_come_back(context: &Context<'_>, replica: &Member) -> bool {
     context.view.find_presence(replica) == Presence::Silent
-        && !context.history.removed.contains(&replica.id)
+        && !context.history.topology.removed.contains(&replica.id)
         && may_return_with_keys(context, replica)
 }
 

@@ -78,7 +78,8 @@ pub(super) fn find_refusing_primaries(context: &Context<'_>) -> Vec<Finding> {
 /// Returns why the check is unknown, if a primary has refused commands since the exporter first saw it. It is too early to tell whether
 /// that is only the short refusal after a start or during a failover.
 pub(super) fn find_state_of_unknown_age(context: &Context<'_>) -> Option<String> {
-    let is_older = |id| context.history.state_failures.get(&id).is_some_and(|failure| failure.may_be_older);
+    let is_older =
+        |id| context.history.node_states.state_failures.get(&id).is_some_and(|failure| failure.may_be_older);
     let primary = context
         .view
         .owners()
@@ -100,7 +101,7 @@ fn find_reason(context: &Context<'_>, primary: &Member) -> FailStateReason {
         return FailStateReason::SlotsMissing;
     }
 
-    let failure = context.history.state_failures.get(&primary.id);
+    let failure = context.history.node_states.state_failures.get(&primary.id);
     // A primary keeps refusing for some seconds after its peers are back, so it still counts as cut off during that time.
     let cause_seen_at = failure.and_then(|failure| failure.cause_seen_at);
     if cause_seen_at

@@ -81,7 +81,7 @@ fn add_redirects(
     redirects: &FailingRedirects,
 ) {
     // These redirects are counted already, as the requests that are missing on the new primary.
-    if redirects.code == MOVED && !context.history.unfound_primaries.is_empty() {
+    if redirects.code == MOVED && !context.history.failover_traffic.unfound_primaries.is_empty() {
         return;
     }
 

@@ -69,7 +69,10 @@ pub(super) fn find_groups<'a>(context: &Context<'a>) -> Vec<AwayNodes<'a>> {
 fn is_down(context: &Context<'_>, node: &Member) -> bool {
     let is_silent =
         node.has_connect_failure() || node.error_cause().is_some_and(ErrorCause::is_missing_reply);
-    !node.is_up() && is_silent && node.has_its_address() && !context.history.removed.contains(&node.id)
+    !node.is_up()
+        && is_silent
+        && node.has_its_address()
+        && !context.history.topology.removed.contains(&node.id)
 }
 
 /// Returns the seconds since a node last replied to the exporter, or to any of `peers`, whichever is longer ago.

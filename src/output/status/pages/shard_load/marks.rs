@@ -87,7 +87,8 @@ impl<'a> Marks<'a> {
 
         let mut groups = Vec::new();
         let mut seen_problems = BTreeSet::new();
-        for group in group_events(&events, &history.reshards, &history.event_log).into_iter().rev() {
+        for group in group_events(&events, &history.transfers.reshards, &history.event_log).into_iter().rev()
+        {
             let first = group[0];
             let mut is_repeated = false;
             if let Some(problem) = identify_problem(&first.event) {
@@ -106,7 +107,7 @@ impl<'a> Marks<'a> {
             marks.push(Mark { at, kind, is_repeated, shards, text, letter: 'A' });
         }
 
-        for reshard in history.reshards.iter().filter(|reshard| reshard.progressed_at >= start) {
+        for reshard in history.transfers.reshards.iter().filter(|reshard| reshard.progressed_at >= start) {
             let shards =
                 find_shards(reshard.sources.iter().chain(&reshard.targets), view).into_iter().collect();
             let at = if reshard.started_at >= start { reshard.started_at } else { reshard.progressed_at };
