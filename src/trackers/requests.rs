@@ -2,6 +2,21 @@
 //!
 //! Other modules may read `NodeRequests` and `WritePauses`. With a `FallWatch`, they can find out whether the successful requests fell
 //! when a symptom such as slow replies appeared.
+//!
+//! # The usual rate of requests
+//!
+//! There are several estimates, because they answer different questions:
+//!
+//! | question | estimate | where |
+//! |---|---|---|
+//! | What is normal for this node? | the median of the last five minutes without a fault | `Baseline::usual` |
+//! | Has the traffic stopped, or only a job? | the lowest usual rate of the last hour | `Baseline::find_lowest` |
+//! | How many requests does a fault affect? | the last half minute before the fault | `RecentRequests::measure` |
+//! | What did clients send before the exporter started? | the counters since the start of the server | `EarlyLockout` |
+//! | What should a new primary get? | the median of the windows before the failover | `usual_commands` in `failover/traffic.rs` |
+//!
+//! `RoleHistory::find_rate_before_fall` and `HealthyRates` are derived from these. Three files decide whether a fall belongs to a symptom:
+//! `explained_fall.rs` for errors, `lockout.rs` for refused logins, and `fall.rs` for slow replies and for errors that count as old.
 
 mod attribution;
 mod baseline;
