@@ -181,3 +181,30 @@ pub(super) fn list_neighbours(path: &Path, start: &str) -> Vec<PathBuf> {
     paths.sort();
     paths
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn file_stays_completely_restored_after_a_later_partial_restore() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let is_complete = || read_restored(file.path()).map(|restored| restored.is_complete);
+        assert_eq!(is_complete(), None);
+
+        record_restore(file.path(), false);
+        assert_eq!(is_complete(), Some(false));
+
+        record_restore(file.path(), true);
+        record_restore(file.path(), false);
+        assert_eq!(is_complete(), Some(true));
+    }
+
+    #[test]
+    fn attribute_of_version_0_11_0_shows_a_complete_restore() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        setxattr(file.path(), "user.redis-cluster-exporter.restored", b"1", XattrFlags::empty()).unwrap();
+
+        assert!(read_restored(file.path()).unwrap().is_complete);
+    }
+}
