@@ -3,7 +3,6 @@
 
 use std::collections::BTreeMap;
 
-use crate::memory;
 use crate::per_node::{NodeTracker, PerProcess};
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::ClusterView;
@@ -30,6 +29,6 @@ macro_rules! node_trackers {
 }
 
 node_trackers! {
-    defragmentation: memory::defragmentation::DefragmentationTracker,
-    resident_growth: memory::resident_growth::ResidentGrowthTracker,
+    defragmentation: crate::memory::defragmentation::DefragmentationTracker,
+    resident_growth: crate::memory::resident_growth::ResidentGrowthTracker,
 }
