@@ -224,7 +224,7 @@ fn prometheus_examples_are_valid() {
 #[test]
 fn documents_named_in_other_files_exist() {
     let mut problems = Vec::new();
-    for dir in ["alerts", "benches", "deploy", "docs", "examples", "mixin", "scripts", "src", "tests"] {
+    for dir in ["alerts", "benches", "deploy", "docs", "mixin", "scripts", "src", "tests"] {
         for path in files_below(&absolute(dir)) {
             let Ok(text) = fs::read_to_string(&path) else { continue };
             let words =

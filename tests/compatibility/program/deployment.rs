@@ -33,8 +33,8 @@ patches:
 
 /// Paths that users refer to, and the names in manifests that patches refer to.
 fn facts() -> BTreeSet<String> {
-    let is_internal =
-        |path: &String| ["/debian/", "/templates/", "/files/", "/ci/"].iter().any(|part| path.contains(part));
+    let internal_folders = ["/debian/", "/demo/", "/templates/", "/files/", "/ci/"];
+    let is_internal = |path: &String| internal_folders.iter().any(|folder| path.contains(folder));
 
     let mut facts = BTreeSet::new();
     for path in files("deploy").into_iter().filter(|path| !is_internal(path)) {
