@@ -42,7 +42,18 @@ const EXPORTED: [(&str, &str); 8] = [
     (run::export::MIGRATION, include_str!("../alerts/migration/redis-exporter.rules.yml")),
 ];
 
+/// The flag with which `scripts/deb` gets the manual pages. It is not for users, so it is no part of [`Cli`], from which the help, the
+/// completions and the reference are made.
+const MANUAL_FLAG: &str = "--write-manual-pages";
+
 fn main() -> ExitCode {
+    let arguments: Vec<_> = std::env::args_os().skip(1).collect();
+    if let [flag, directory] = arguments.as_slice()
+        && flag == MANUAL_FLAG
+    {
+        return write_manual_pages(Path::new(directory));
+    }
+
     let matches = match Cli::definition().try_get_matches() {
         Ok(matches) => matches,
         // `--help` and `--version` are errors for clap too.
@@ -81,6 +92,17 @@ fn main() -> ExitCode {
             converted.map_or_else(|error| fail(error, INVALID), |text| print(&text))
         }
         _ => run_in_runtime(&cli),
+    }
+}
+
+/// Writes one manual page for each command into an existing directory.
+fn write_manual_pages(directory: &Path) -> ExitCode {
+    let program = Cli::definition().disable_help_subcommand(true);
+    match clap_mangen::generate_to(program, directory) {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(error) => {
+            fail(format!("cannot write the manual pages to {}: {error}", directory.display()), FAILED)
+        }
     }
 }
 

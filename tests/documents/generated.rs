@@ -9,13 +9,11 @@ pub(crate) mod metrics;
 pub(crate) mod permissions;
 pub(crate) mod questions;
 
-use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
 use crate::common::golden::golden;
 use crate::common::tools::run;
-use rce_daemon::cli::Cli;
 use rce_diagnosis::advice::host_actions::ACTION_KINDS;
 use rce_diagnosis::checks::NOTE_CODES;
 
@@ -61,28 +59,6 @@ fn notes_of_the_schema_are_up_to_date() {
 }
 
 #[test]
-fn manual_pages_are_up_to_date() {
-    let made = tempfile::tempdir().unwrap();
-    clap_mangen::generate_to(Cli::definition().disable_help_subcommand(true), made.path()).unwrap();
-
-    for name in file_names(made.path()) {
-        golden(&format!("{MANUAL_DIR}/{name}"), &fs::read_to_string(made.path().join(&name)).unwrap());
-    }
-
-    let kept = Path::new(env!("CARGO_MANIFEST_DIR")).join(MANUAL_DIR);
-    assert_eq!(file_names(&kept), file_names(made.path()), "manual pages and commands differ");
-}
-
-/// The package has the completions as files, because it may be built for a processor on which its program cannot run.
-#[test]
-fn shell_completions_are_up_to_date() {
-    for shell in ["bash", "zsh", "fish"] {
-        let script = run(env!("CARGO_BIN_EXE_redis-cluster-exporter"), &["completions", shell]);
-        golden(&format!("deploy/debian/completions/{shell}"), &script);
-    }
-}
-
-#[test]
 fn bash_completes_commands_flags_and_values() {
     for (line, wanted) in [
         ("ok-", "ok-to-stop"),
@@ -99,12 +75,4 @@ fn bash_completes_commands_flags_and_values() {
 
         assert_eq!(completed.trim(), wanted);
     }
-}
-
-/// Directory of the manual pages, which the Debian package contains.
-const MANUAL_DIR: &str = "deploy/debian/man";
-
-fn file_names(dir: &Path) -> BTreeSet<String> {
-    let entries = fs::read_dir(dir).unwrap();
-    entries.map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect()
 }

@@ -8,15 +8,17 @@ use super::{absolute, files, run, text};
 use crate::common::real_servers::available;
 
 #[test]
-fn package_declares_its_libraries_and_has_no_dead_link() {
+fn package_has_its_libraries_completions_and_manual_pages_and_no_dead_link() {
     if !available("dpkg-shlibdeps") {
         return;
     }
 
     let folder = tempfile::tempdir().unwrap();
     let root = folder.path().to_str().unwrap();
-    // Any program that is linked dynamically will do, and a small one is packed faster.
-    run("bash", &["scripts/deb", "/bin/true", root]);
+    // A small program is packed faster. Like a program for another processor, it needs a native one next to it.
+    let architecture = run("dpkg", &["--print-architecture"]);
+    let native_program = env!("CARGO_BIN_EXE_redis-cluster-exporter");
+    run("bash", &["scripts/deb", "/bin/true", root, architecture.trim(), native_program]);
 
     let package = files(root).remove(0);
     assert!(package.contains(concat!("exporter_", env!("CARGO_PKG_VERSION"), "-1_")), "{package}");
@@ -29,6 +31,11 @@ fn package_declares_its_libraries_and_has_no_dead_link() {
         "fish/vendor_completions.d/redis-cluster-exporter.fish",
     ] {
         assert!(text(&format!("{root}/usr/share/{script}")).contains("ok-to-stop"), "{script}");
+    }
+
+    for (page, flag) in [("", r"\-\-config.file"), ("-plan-rebalance", r"\-\-by")] {
+        let path = format!("{root}/usr/share/man/man1/redis-cluster-exporter{page}.1.gz");
+        assert!(run("zcat", &[&path]).contains(flag), "{path}");
     }
 
     let mut links = 0;
