@@ -1,7 +1,7 @@
 # The two main commands are `make demo` and `make test`.
 CARGO ?= cargo
 .DEFAULT_GOAL := help
-.PHONY: help demo demo-fault demo-heal test test-all test-core test-release test-image test-chart test-package build deb bench bench-scale bench-outages bench-peer bench-compare fmt docs e2e maintenance repair scenarios campaign soak chaos kills managed witness follower incidents healthy-day queues fuzz screenshots release
+.PHONY: help demo demo-fault demo-heal test test-all test-core test-release test-image test-chart test-package build deb bench bench-scale bench-outages bench-peer bench-compare fmt docs e2e long follower screenshots release
 
 main_targets = demo demo-fault demo-heal test test-all test-core build deb fmt docs
 
@@ -80,49 +80,11 @@ fmt: ## format the code
 docs: ## regenerate documents and golden files; check the diff before you commit it
 	UPDATE=1 $(CARGO) test --locked --features demo --test core --test documents --test interfaces -- --test-threads 1 _up_to_date
 
-scenarios: ## follow the steps of every situation, each on the server that it needs; ONLY=WORD,WORD selects some
-	@$(if $(ONLY),CAMPAIGN_ONLY='$(ONLY)') scripts/test scenarios
-
-campaign: scenarios ## test every fault, its notifications and every procedure on real clusters; ten minutes without a fault; needs root or sudo
-	@scripts/setup
-	CAMPAIGN=full $(CARGO) test --locked --test long_runs campaign -- --test-threads 1 --include-ignored --skip detection:: --skip advice::
-	CAMPAIGN=full $(CARGO) test --locked --test long_runs paging_chain
-	ulimit -n 4096 && CAMPAIGN=full $(CARGO) test --locked --release --test long_runs owner_pages -- --include-ignored --nocapture
-	CARGO="$(CARGO)" scripts/witness follower --suite procedures regressions obstacles --every-server $(if $(SEED),--seed $(SEED)) $(if $(JOBS),--jobs $(JOBS))
-
-soak: ## run for SOAK_MINUTES=60 with a real cluster, faults, scrapers and slow clients; look for leaks
-	@scripts/setup
-	SOAK_MINUTES=$${SOAK_MINUTES:-60} $(CARGO) test --locked --release --test long_runs soak_run
-
-chaos: ## inject many faults at once for CHAOS_MINUTES=10; polls of a healthy cluster must not be affected
-	@scripts/setup
-	CHAOS_MINUTES=$${CHAOS_MINUTES:-10} $(CARGO) test --locked --test long_runs chaos_faults
-
-kills: ## kill the exporter KILLS=200 times, mostly during a save; it must start again with its last complete state
-	@scripts/setup
-	KILLS=$${KILLS:-200} $(CARGO) test --locked --test long_runs exporter_kills -- --nocapture
-
-managed: ## watch real clusters through proxies that answer like ElastiCache, Memorystore, Redis Enterprise and others
-	@scripts/setup
-	MANAGED=$${MANAGED:-full} $(CARGO) test --locked --test long_runs managed_services
-
-run_arguments = $(if $(SEED),--seed $(SEED)) $(if $(RUNS)$(TRIALS),--runs $(or $(RUNS),$(TRIALS))) $(if $(JOBS),--jobs $(JOBS)) $(ARGS)
-
-witness: ## test whether the exporter reports what hurts a real application: SEED, RUNS, JOBS, ARGS; needs root or sudo
-	@CARGO="$(CARGO)" scripts/witness witness $(run_arguments)
+long: ## start a long run: RUN=campaign, soak, witness, fuzz, …; without RUN: list them
+	@CARGO="$(CARGO)" scripts/long "$(RUN)" $(ARGS)
 
 follower: ## test whether the printed steps repair real clusters without harm: SEED, RUNS, JOBS, ARGS; needs root or sudo
-	@CARGO="$(CARGO)" scripts/witness follower $(run_arguments)
-
-incidents: ## test whether the records of incidents agree with what a real client saw: SEED, JOBS, ARGS; needs root or sudo
-	@CARGO="$(CARGO)" scripts/witness incidents $(run_arguments)
-
-healthy-day: ## test that a healthy day of MINUTES=40 is silent, on Redis and Valkey: SERVER, ARGS; needs root or sudo
-	@CARGO="$(CARGO)" scripts/witness healthy_day $(if $(SERVER),--server $(SERVER)) $(if $(MINUTES),--minutes $(MINUTES)) $(ARGS)
-
-fuzz: ## fuzz the parsers of replies and configuration files, each target for FUZZ_SECONDS=600
-	@scripts/setup
-	@scripts/fuzz
+	@CARGO="$(CARGO)" scripts/long follower $(ARGS)
 
 screenshots: ## update the screenshots of the status page in docs/images, with a real cluster and browser
 	@scripts/setup
@@ -131,31 +93,3 @@ screenshots: ## update the screenshots of the status page in docs/images, with a
 e2e: ## run only the tests with real clusters
 	@scripts/setup
 	$(CARGO) test --locked --test servers real_cluster
-
-maintenance: ## restart and rebalance real clusters by plan, and stop nodes that must not be stopped
-	@scripts/setup
-	MAINTENANCE=full $(CARGO) test --locked --test servers planned_restarts -- --include-ignored --test-threads 2
-
-redis_6_2 = $(abspath $(or $(CARGO_TARGET_DIR),target)/redis-6.2)
-get_redis_6_2 = [ -d $(redis_6_2) ] || micromamba create --yes --quiet --prefix $(redis_6_2) --channel conda-forge redis-server=6.2
-
-repair: ## test each operation of `repair` with killed, frozen and black-holed nodes, on Redis 7.0, Redis 8.6 and Valkey 9; four on Redis 6.2
-	@scripts/setup
-	@scripts/servers get redis-7.0 redis-8.6 valkey-9
-	for server in redis-7.0 redis-8.6 valkey-9; do \
-	  RCE_SERVER=$$(scripts/servers path $$server) RCE_CLI=$$(scripts/servers path $$server cli) REPAIR=full \
-	    $(CARGO) test --locked --test servers -- repair:: --test-threads 4 $$([ $$server != valkey-9 ] || echo --include-ignored wrong_port_for_clients) || exit; \
-	done
-	$(get_redis_6_2)
-	RCE_SERVER=$(redis_6_2)/bin/redis-server RCE_CLI=$(redis_6_2)/bin/redis-cli $(CARGO) test --locked --test servers work_on_every_server
-
-compare_queues = $(or $(CARGO_TARGET_DIR),target)/tools/bin/python -B tests/witness/queues.py $(program)
-
-queues: $(if $(PROGRAM),,build) ## compare the metrics of watched keys with BullMQ, redis-py and redis_exporter, on Redis 6.2, Redis 8.6 and Valkey 9
-	@scripts/setup
-	@scripts/setup healthy-day
-	$(get_redis_6_2)
-	REDIS_SERVER=$(redis_6_2)/bin/redis-server REDIS_CLI=$(redis_6_2)/bin/redis-cli $(compare_queues)
-	for server in redis-8.6 valkey-9; do \
-	  REDIS_SERVER=$$(scripts/servers path $$server) REDIS_CLI=$$(scripts/servers path $$server cli) $(compare_queues) || exit; \
-	done

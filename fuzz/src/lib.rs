@@ -1,5 +1,5 @@
 //! Checks that must hold for every reply of a server, configuration file and pasted text. Each function takes bytes and
-//! panics if a check fails. `make fuzz` searches for such bytes. `tests/core/replies/fuzz_regressions.rs` runs the functions with
+//! panics if a check fails. `make long RUN=fuzz` searches for such bytes. `tests/core/replies/fuzz_regressions.rs` runs the functions with
 //! the recorded replies, and with all bytes that failed in the past.
 
 pub mod disclosure;

@@ -1,7 +1,7 @@
 //! Long runs on real servers, which a release needs and a change does not: every fault and its notifications, managed
 //! services, an hour of faults and load.
 //!
-//! `cargo test` leaves them out. Each has a command, such as `make campaign`, and a short form for `cargo test --test long_runs`.
+//! `cargo test` leaves them out. `make long` starts each of them, and `cargo test --test long_runs` runs their short forms.
 #![allow(
     clippy::disallowed_methods,
     clippy::expect_used,

@@ -53,7 +53,7 @@ def main() -> int:
     args = parser.parse_args()
     args.server = list(dict.fromkeys(args.server))
     if not args.read and not (args.binary and shutil.which(args.binary)):
-        parser.error("needs BINARY; `make healthy-day` provides it")
+        parser.error("needs BINARY; `make long RUN=healthy-day` provides it")
     if args.read and not all((args.out / server / "events.jsonl").exists() for server in args.server):
         parser.error(f"{args.out} does not have a record for each of {', '.join(args.server)}")
     if args.minutes < SHORTEST_MINUTES:

@@ -112,7 +112,7 @@ def main() -> bool:
     add_limit(parser, "an application is affected while only the exporter acts", "missed alerts, and for false alerts")
     args = parser.parse_args()
     if not args.read and not (args.binary and shutil.which(args.binary) and shutil.which("nft")):
-        parser.error("needs BINARY and the program nft; `make witness` provides both")
+        parser.error("needs BINARY and the program nft; `make long RUN=witness` provides both")
     if min(args.healthy, args.watch) < 20:
         parser.error("each phase needs at least 20 seconds")
     suite = [row for row in catalogue if not args.only or row[0] in args.only for _ in range(int(row[1]))]

@@ -1,4 +1,4 @@
-//! Runs the fuzz targets with the inputs that `make fuzz` starts with, and with every input that once failed.
+//! Runs the fuzz targets with the inputs that `make long RUN=fuzz` starts with, and with every input that once failed.
 //!
 //! `FUZZ_CORPUS=DIR` writes these inputs to `DIR` instead, one folder per target.
 

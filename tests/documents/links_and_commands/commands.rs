@@ -19,7 +19,7 @@ pub(crate) fn command_problem(command: &str) -> Option<String> {
             let image = words.iter().position(|word| word == PROGRAM)?;
             return if words.get(1)? == "run" { exporter_problem(&words[image + 1..]) } else { None };
         }
-        "make" => words.iter().skip(1).all(|word| is_variable(word) || is_make_target(word)),
+        "make" => words.iter().skip(1).all(|word| is_make_argument(word)),
         "cargo" => words.windows(2).all(|pair| match pair[0].as_str() {
             "--test" => is_placeholder(&pair[1]) || absolute(format!("tests/{}/main.rs", pair[1])).exists(),
             "--bench" => is_placeholder(&pair[1]) || absolute(format!("benches/{}.rs", pair[1])).exists(),
@@ -52,6 +52,17 @@ fn is_flag(flag: &str) -> bool {
     let name = flag.trim_start_matches('-').split('=').next().unwrap_or_default();
     Cli::command().get_arguments().any(|known| known.get_long() == Some(name))
         || name == "query.replica-label"
+}
+
+fn is_make_argument(word: &str) -> bool {
+    match word.strip_prefix("RUN=") {
+        Some(run) => is_placeholder(run) || is_long_run(run),
+        None => is_variable(word) || is_make_target(word),
+    }
+}
+
+fn is_long_run(name: &str) -> bool {
+    include_str!("../../../scripts/long").contains(&format!("\nrun_{}() {{", name.replace('-', "_")))
 }
 
 fn is_make_target(name: &str) -> bool {
@@ -90,6 +101,7 @@ fn split_words(command: &str) -> Vec<String> {
 fn finds_commands_that_do_not_exist() {
     for good in [
         "make demo-fault FAULT=split-brain",
+        "make long RUN=healthy-day MINUTES=10",
         "target/release/redis-cluster-exporter check 10.0.0.1:6379 | less",
         "redis-cluster-exporter --help >help.txt",
         "docker run --rm redis-cluster-exporter --poll.interval 1s 10.0.0.1:6379",
@@ -102,6 +114,7 @@ fn finds_commands_that_do_not_exist() {
 
     for bad in [
         "make nothing",
+        "make long RUN=nothing",
         "redis-cluster-exporter --no-such-flag",
         "redis-cluster-exporter chek",
         "docker run --rm redis-cluster-exporter --pol.interval 1s",

@@ -3,7 +3,7 @@
 //! and no P1 or P2 may be open.
 //!
 //! Every situation whose steps change something has a scenario. One in which a node is down is played again with the steps of `check`.
-//! `make scenarios` plays all, each on the server that it needs. `CAMPAIGN_ONLY=WORD,WORD` selects some.
+//! `make long RUN=scenarios` plays all, each on the server that it needs. `CAMPAIGN_ONLY=WORD,WORD` selects some.
 
 mod client_view;
 mod decisions;

@@ -104,7 +104,7 @@ scenarios! {
 }
 
 #[test]
-#[ignore = "`make campaign` runs it in place of the tests of `detection`, and adds up their results"]
+#[ignore = "`make long RUN=campaign` runs it in place of the tests of `detection`, and adds up their results"]
 fn every_fault_is_reported_and_no_planned_operation_pages() {
     run_scenarios(SCENARIOS);
 }

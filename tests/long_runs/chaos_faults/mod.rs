@@ -2,7 +2,7 @@
 //! slow, the wall clock jumps, the configuration is reloaded, a poll loop panics and HTTP clients hang. The healthy
 //! cluster must still get its results, `/metrics` must respond, and systemd's watchdog must receive its messages.
 //!
-//! `make chaos` runs for `CHAOS_MINUTES`; with `UPDATE=1` it writes its table in docs/development/results.md. Without
+//! `make long RUN=chaos` runs for `CHAOS_MINUTES`; with `UPDATE=1` it writes its table in docs/development/results.md. Without
 //! `CHAOS_MINUTES` the test takes half a minute. It needs a debug build: a release build has no fault injection.
 
 mod faults;

@@ -193,7 +193,7 @@ fn dead_shard_pages_its_owner_and_lost_network_pages_each_owner_once() {
 }
 
 #[test]
-#[ignore = "make campaign"]
+#[ignore = "make long RUN=campaign"]
 fn nobody_is_paged_while_a_second_exporter_reaches_the_clusters() {
     let Some(platform) = Platform::start(6) else { return };
     let since = Instant::now();

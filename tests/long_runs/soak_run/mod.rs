@@ -2,7 +2,7 @@
 //! second, and five hundred clients open connections without a complete request. Resource usage must not grow, no scrape
 //! may fail, and no poll may miss a node without a fault as the reason.
 //!
-//! `make soak` runs for an hour, or for `SOAK_MINUTES`, with a cluster of thirty nodes.
+//! `make long RUN=soak` runs for an hour, or for `SOAK_MINUTES`, with a cluster of thirty nodes.
 //! Without `SOAK_MINUTES` the test takes half a minute with ten nodes. `RCE_SERVER` and `RCE_CLI`
 //! choose another server than the installed one.
 //!

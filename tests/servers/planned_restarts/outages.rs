@@ -62,7 +62,7 @@ fn stopped_primary_and_stopped_shard_cost_their_slots() {
 }
 
 #[test]
-#[ignore = "make maintenance"]
+#[ignore = "make long RUN=maintenance"]
 fn last_candidate_is_needed_while_its_primary_fails() {
     if !available(&server()) {
         return;
@@ -81,7 +81,7 @@ fn last_candidate_is_needed_while_its_primary_fails() {
 }
 
 #[test]
-#[ignore = "make maintenance"]
+#[ignore = "make long RUN=maintenance"]
 fn without_quorum_no_replica_takes_over() {
     if !available(&server()) {
         return;
@@ -99,7 +99,7 @@ fn without_quorum_no_replica_takes_over() {
 }
 
 #[test]
-#[ignore = "make maintenance"]
+#[ignore = "make long RUN=maintenance"]
 fn primary_with_too_few_replicas_refuses_writes() {
     if !available(&server()) {
         return;
@@ -115,7 +115,7 @@ fn primary_with_too_few_replicas_refuses_writes() {
 }
 
 #[test]
-#[ignore = "make maintenance"]
+#[ignore = "make long RUN=maintenance"]
 fn migration_breaks_off_when_its_source_stops() {
     if !available(&server()) {
         return;

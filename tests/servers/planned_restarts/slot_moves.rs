@@ -1,5 +1,5 @@
 //! `plan rebalance` and `plan drain` on a real cluster: the commands of the plan are run as printed, and the cluster must
-//! then be as the plan says. `make maintenance` also drains a node.
+//! then be as the plan says. `make long RUN=maintenance` also drains a node.
 
 use std::collections::BTreeMap;
 use std::io::Write;

@@ -181,7 +181,7 @@ fn certificate_is_that_of_the_newest_handshake_and_port_zero_is_found() {
 }
 
 #[test]
-#[ignore = "needs Valkey 9; `make repair` runs it"]
+#[ignore = "needs Valkey 9; `make long RUN=repair` runs it"]
 fn wrong_port_for_clients_is_found_although_the_replica_is_connected() {
     const SETTING: &str = "cluster-announce-client-port";
     if !available(&server()) {

@@ -134,7 +134,7 @@ fn restore_of_values_that_grow_leaves_room_for_the_application() {
     operator.run(&format!("restore keys {node} --yes --accept-risk")).expect(0, "has evicted");
 }
 
-/// `make repair` also runs this test on Redis 6.2, which lacks the usual commands for each of these operations.
+/// `make long RUN=repair` also runs this test on Redis 6.2, which lacks the usual commands for each of these operations.
 #[test]
 fn steps_for_a_split_brain_and_for_unassigned_slots_work_on_every_server() {
     skip_without_server!();

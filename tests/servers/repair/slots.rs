@@ -267,7 +267,7 @@ fn owner_keeps_a_slot_whose_target_is_broken() {
 }
 
 #[test]
-#[ignore = "needs Valkey 9; make repair"]
+#[ignore = "needs Valkey 9; make long RUN=repair"]
 fn keys_of_all_databases_move() {
     let cluster = boot(Cluster::of(3, 1).conf("cluster-databases 4"));
     let owner = cluster.primary(0);
