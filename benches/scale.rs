@@ -21,6 +21,8 @@ mod common {
     pub(crate) mod process_usage;
     #[allow(dead_code, unreachable_pub, reason = "the tests use more of it")]
     pub(crate) mod real_servers;
+    pub(crate) mod resp;
+    pub(crate) mod simulated_cluster;
     pub(crate) mod simulated_servers;
 }
 

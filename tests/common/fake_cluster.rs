@@ -2,11 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use rce_cluster::commands::{CommandId, Replies};
-use rce_cluster::model::reply::Reply;
 use tokio::runtime::{Builder, Runtime};
 
-use super::fake_node::{CannedReplies, FakeNode};
+use super::fake_node::{CannedReplies, FakeNode, answers};
 use super::simulated_cluster::Cluster;
 
 /// Password of every node.
@@ -69,27 +67,4 @@ impl Served {
     pub fn seed(&self, name: &str) -> String {
         format!("redis://:{PASSWORD}@{}", self.label(name))
     }
-}
-
-/// The replies of a simulated node, for a fake one.
-pub fn answers(replies: &Replies) -> CannedReplies {
-    assert!(
-        replies.error.is_none(),
-        "{} has no replies: set a fault on its fake node instead",
-        replies.target
-    );
-
-    let command = |command_id: CommandId| match command_id {
-        // The fake node selects the requested settings.
-        CommandId::ConfigGet => "CONFIG GET".to_owned(),
-        _ => command_id.definition().args.join(" ").to_uppercase(),
-    };
-
-    // The fake node replies to PING without a stored reply, because PING may have an argument to return.
-    let answered = replies.command_replies.iter().filter(|answer| answer.command != CommandId::Ping);
-    let mut answers: CannedReplies =
-        answered.map(|answer| (command(answer.command), (*answer.reply).clone())).collect();
-
-    answers.insert("CLIENT SETNAME".to_owned(), Reply::Status("OK".to_owned()));
-    answers
 }

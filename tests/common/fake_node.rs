@@ -6,8 +6,7 @@
 //! node.clear_fault();
 //! ```
 
-pub mod canned_replies;
-pub mod resp;
+mod canned_replies;
 mod serve;
 
 use std::path::Path;
@@ -22,7 +21,7 @@ use tokio::task::JoinSet;
 use tokio_rustls::TlsAcceptor;
 
 use super::ports::free_port;
-pub use canned_replies::CannedReplies;
+pub use canned_replies::{CannedReplies, answers};
 use serve::{Listening, serve};
 
 /// A fault of a node.

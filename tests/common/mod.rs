@@ -25,6 +25,7 @@ pub(crate) mod prometheus;
 pub(crate) mod real_servers;
 pub(crate) mod recommended_commands;
 pub(crate) mod recorded_nodes;
+pub(crate) mod resp;
 pub(crate) mod samples;
 pub(crate) mod scenario;
 pub(crate) mod scrape_jobs;

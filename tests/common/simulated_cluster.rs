@@ -20,6 +20,9 @@ use rce_cluster::model::errors::QueryError;
 use rce_cluster::model::slots::{SLOT_COUNT, SlotSet};
 use rce_cluster::model::time::MonotonicTime;
 
+#[allow(unused_imports, reason = "only served clusters keep it")]
+pub(crate) use replies::Shared;
+
 /// Time of the first poll.
 pub(crate) const START: MonotonicTime = MonotonicTime(1_760_000_000_000_000);
 
@@ -273,6 +276,12 @@ impl Cluster {
     /// Moves the clock forward.
     pub(crate) fn later(mut self, by: Duration) -> Self {
         self.at = self.at.plus(by);
+        self
+    }
+
+    /// Sets the clock.
+    pub(crate) fn at_time(mut self, time: MonotonicTime) -> Self {
+        self.at = time;
         self
     }
 

@@ -1,27 +1,27 @@
-//! Simulated clusters of up to thousands of nodes, served over TCP. Every node listens on a loopback address of its
-//! own, counts the requests, and replies like Redis 7.0: each with its own node table, with counters and offsets that
-//! grow between two polls, and nothing that a check would report.
+//! Serves simulated clusters of up to thousands of nodes over TCP, with a running clock. Every node listens on a loopback address of its
+//! own, and counts the requests. Its counters and offsets grow between two polls, and it shows nothing that a check would report.
 //!
 //! Nodes are numbered through all clusters; in a cluster the primaries come first, then one replica of each, and so on.
 #![allow(dead_code, reason = "each test binary uses its own part")]
 #![allow(clippy::disallowed_methods, reason = "the simulated servers need a clock and threads")]
 #![allow(clippy::unwrap_used, clippy::expect_used, reason = "a test fails by panicking")]
 
-mod info;
-mod node_table;
+mod deviation;
 mod replies;
 mod serve;
+mod workload;
 
 use std::io::Result;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::{SystemTime, UNIX_EPOCH};
 
+use rce_cluster::model::time::MonotonicTime;
 use tokio::sync::oneshot;
 
-use node_table::{Layout, Table};
+pub(crate) use deviation::Deviation;
+use replies::RunningCluster;
 
 /// The number of clusters, and the size of each.
 #[derive(Clone, Copy, Debug)]
@@ -38,27 +38,21 @@ impl Shape {
     pub(crate) fn nodes(self) -> usize {
         self.primaries * (1 + self.replicas)
     }
-}
 
-/// How the replies of one node deviate from those of a healthy one. Other nodes are given by their number in the cluster.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Deviation {
-    /// The node is healthy.
-    None,
-    /// Flags that node PFAIL. CLUSTER INFO shows this for a primary, not for a replica.
-    Suspects(usize),
-    /// The node table lacks that node. CLUSTER INFO shows this.
-    Forgets(usize),
-    /// The node table has the previous epoch of that primary. CLUSTER INFO does not show this.
-    Outdated(usize),
-    /// A replica that claims its primary's slots. INFO shows this, CLUSTER INFO does not.
-    Promoted,
-    /// Reads requests and does not reply.
-    Silent,
-    /// All replies are delayed.
-    Delayed(Duration),
-    /// Flags that node PFAIL, and all replies are delayed.
-    SuspectsSlowly(usize, Duration),
+    /// The name that the node with this number has in the simulated cluster.
+    fn name(self, number: usize) -> String {
+        let shard = number % self.primaries + 1;
+        match number / self.primaries {
+            0 => format!("m{shard}"),
+            _ if self.replicas == 1 => format!("r{shard}"),
+            copy => format!("r{shard}_{copy}"),
+        }
+    }
+
+    /// The numbers of all nodes in the shard of a node.
+    fn list_shard(self, number: usize) -> impl Iterator<Item = usize> {
+        (number % self.primaries..self.nodes()).step_by(self.primaries)
+    }
 }
 
 /// Counts of the requests to a node, and the bytes of its replies.
@@ -85,13 +79,9 @@ pub(crate) struct Fleet {
 struct Node {
     /// Number of the node in its cluster.
     number: usize,
-    layout: Arc<Layout>,
-    /// Number in all clusters. The load of a node depends on it, so that no two are equal.
-    place: usize,
-    shown: Mutex<(Deviation, Arc<Table>)>,
+    address: SocketAddr,
+    cluster: Arc<Mutex<RunningCluster>>,
     heard: Mutex<RequestCounts>,
-    /// See [`Fleet::add_application`].
-    has_application: AtomicBool,
 }
 
 impl Fleet {
@@ -104,21 +94,16 @@ impl Fleet {
         let listeners = (0..shape.clusters * shape.nodes()).map(listen).collect::<Result<Vec<_>>>()?;
         let addresses = listeners.iter().map(TcpListener::local_addr).collect::<Result<Vec<_>>>()?;
 
-        let started = now();
         let mut nodes = Vec::with_capacity(addresses.len());
         for addresses in addresses.chunks(shape.nodes()) {
-            let layout = Arc::new(Layout::new(shape, addresses.to_vec(), started));
-            let table = Arc::new(Table::of(&layout, 0, Deviation::None));
-            for number in 0..shape.nodes() {
-                let node = Node {
+            let cluster = Arc::new(Mutex::new(RunningCluster::new(shape, addresses, nodes.len())));
+            for (number, &address) in addresses.iter().enumerate() {
+                nodes.push(Arc::new(Node {
                     number,
-                    layout: Arc::clone(&layout),
-                    place: nodes.len(),
-                    shown: Mutex::new((Deviation::None, Arc::clone(&table))),
+                    address,
+                    cluster: Arc::clone(&cluster),
                     heard: Mutex::default(),
-                    has_application: AtomicBool::new(false),
-                };
-                nodes.push(Arc::new(node));
+                }));
             }
         }
 
@@ -135,21 +120,19 @@ impl Fleet {
 
     /// Listen address of a node.
     pub(crate) fn address(&self, node: usize) -> SocketAddr {
-        let node = &self.nodes[node];
-        node.layout.addresses[node.number]
+        self.nodes[node].address
     }
 
     /// Changes how the replies of a node deviate.
-    pub(crate) fn deviate(&self, node: usize, act: Deviation) {
+    pub(crate) fn deviate(&self, node: usize, deviation: Deviation) {
         let node = &self.nodes[node];
-        let table = Arc::new(Table::of(&node.layout, node.number, act));
-        *node.shown.lock().unwrap() = (act, table);
+        node.cluster.lock().unwrap().deviate(node.number, deviation);
     }
 
     /// Lets all nodes report the traffic of a grown application: 60 commands, of which a few fail all the time.
     pub(crate) fn add_application(&self) {
         for node in &self.nodes {
-            node.has_application.store(true, Ordering::Relaxed);
+            node.cluster.lock().unwrap().has_application = true;
         }
     }
 
@@ -178,12 +161,6 @@ impl RequestCounts {
     }
 }
 
-impl Node {
-    fn shown(&self) -> (Deviation, Arc<Table>) {
-        self.shown.lock().unwrap().clone()
-    }
-}
-
 impl Drop for Fleet {
     fn drop(&mut self) {
         let Some((stop, thread)) = self.server.take() else { return };
@@ -200,7 +177,7 @@ fn address(place: usize) -> Ipv4Addr {
     Ipv4Addr::new(127, 64 + byte(place / 62_500), byte(place / 250 % 250), byte(place % 250 + 1))
 }
 
-/// Microseconds since the Unix epoch.
-fn now() -> u64 {
-    SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_micros() as u64
+/// The time of the simulation, which the nodes report as that of their wall clocks.
+fn now() -> MonotonicTime {
+    MonotonicTime(SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_micros() as u64)
 }

@@ -1,36 +1,56 @@
-//! The replies of a node in a healthy cluster, as Redis 7.0 sends them.
+//! The replies of a fake node, which it takes from a simulated cluster.
 
 use std::collections::BTreeMap;
 
+use rce_cluster::commands::{CommandId, Replies};
+use rce_cluster::model::address::Address;
 use rce_cluster::model::reply::Reply;
+
+use crate::common::simulated_cluster::Cluster;
 
 /// Replies by command in capitals.
 pub type CannedReplies = BTreeMap<String, Reply>;
 
-pub fn bulk(text: &str) -> Reply {
+fn bulk(text: &str) -> Reply {
     Reply::Bulk(text.as_bytes().to_vec())
 }
 
+/// The replies of a primary in a healthy cluster. Its node table has only loopback addresses, because a poll connects to them.
 pub fn healthy() -> CannedReplies {
-    let settings = ["cluster-node-timeout", "15000", "maxmemory", "0", "appendonly", "no"];
+    // With a run id of its own, it is never taken for a process in the simulated cluster of a test.
+    let mut cluster = Cluster::healthy(3, 1).info("m1", "run_id", "3dcbec8f41107646b95c19a135f0f8edc52cb32c");
+    for (port, name) in (22_000..).zip(cluster.names()) {
+        cluster = cluster.at(&name, &Address::new("127.0.0.1", port));
+    }
 
-    [
-        ("INFO", bulk(include_str!("../fake/info.txt"))),
-        ("INFO COMMANDSTATS", bulk("# Commandstats\r\ncmdstat_ping:calls=1,usec=1,usec_per_call=1.00\r\n")),
-        ("INFO LATENCYSTATS", bulk("# Latencystats\r\n")),
-        ("CLUSTER INFO", bulk(include_str!("../fake/cluster_info.txt"))),
-        ("CLUSTER NODES", bulk(include_str!("../fake/cluster_nodes.txt"))),
-        ("CLUSTER LINKS", Reply::Array(Vec::new())),
-        ("CLUSTER COUNTKEYSINSLOT", Reply::Int(7)),
-        ("CONFIG GET", Reply::Array(settings.map(bulk).to_vec())),
-        ("LASTSAVE", Reply::Int(1_795_361_599)),
-        ("TIME", Reply::Array(vec![bulk("1795361613"), bulk("21247")])),
-        ("SLOWLOG LEN", Reply::Int(0)),
-        ("LATENCY LATEST", Reply::Array(Vec::new())),
-        ("CLIENT SETNAME", Reply::Status("OK".into())),
-    ]
-    .map(|(command, reply)| (command.to_owned(), reply))
-    .into()
+    let mut replies = answers(&cluster.replies_of("m1"));
+    replies.insert("INFO COMMANDSTATS".to_owned(), bulk("# Commandstats\r\n"));
+    replies.insert("INFO LATENCYSTATS".to_owned(), bulk("# Latencystats\r\n"));
+    replies.insert("CLUSTER COUNTKEYSINSLOT".to_owned(), Reply::Int(7));
+    replies
+}
+
+/// The replies of a simulated node, for a fake one.
+pub fn answers(replies: &Replies) -> CannedReplies {
+    assert!(
+        replies.error.is_none(),
+        "{} has no replies: set a fault on its fake node instead",
+        replies.target
+    );
+
+    let command = |command_id: CommandId| match command_id {
+        // The fake node selects the requested settings.
+        CommandId::ConfigGet => "CONFIG GET".to_owned(),
+        _ => command_id.definition().args.join(" ").to_uppercase(),
+    };
+
+    // The fake node replies to PING without a stored reply, because PING may have an argument to return.
+    let answered = replies.command_replies.iter().filter(|answer| answer.command != CommandId::Ping);
+    let mut answers: CannedReplies =
+        answered.map(|answer| (command(answer.command), (*answer.reply).clone())).collect();
+
+    answers.insert("CLIENT SETNAME".to_owned(), Reply::Status("OK".to_owned()));
+    answers
 }
 
 /// The reply to the longest known prefix of a command, or an error.

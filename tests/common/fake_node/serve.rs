@@ -13,8 +13,8 @@ use tokio::task::JoinSet;
 use tokio_rustls::TlsAcceptor;
 
 use super::canned_replies::answer;
-use super::resp::take_request;
 use super::{Fault, State};
+use crate::common::resp::take_request;
 
 pub enum Listening {
     Tcp(TcpListener, SocketAddr),

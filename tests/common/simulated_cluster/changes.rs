@@ -9,6 +9,7 @@ use rce_cluster::model::cluster_nodes::{FailureFlag, SlotDirection};
 use rce_cluster::model::errors::QueryError;
 use rce_cluster::model::slots::SlotSet;
 
+use super::replies::put;
 use super::{Atomic, Cluster, Link, Process, Row, Server};
 
 fn set(slots: RangeInclusive<u16>) -> SlotSet {
@@ -329,6 +330,16 @@ impl Cluster {
     /// Sets a field of CLUSTER INFO; adds it if it does not exist.
     pub(crate) fn cluster_info(self, name: &str, key: &str, value: &str) -> Self {
         self.with(name, |node| node.cluster_info.push((key.to_owned(), value.to_owned())))
+    }
+
+    /// Replaces all changed fields of INFO.
+    pub(crate) fn renew_info(self, name: &str, fields: Vec<(String, String)>) -> Self {
+        self.with(name, |node| node.info = fields)
+    }
+
+    /// Sets fields of CLUSTER INFO, and drops their earlier values.
+    pub(crate) fn renew_cluster_info(self, name: &str, fields: &[(String, String)]) -> Self {
+        self.with(name, |node| put(&mut node.cluster_info, fields))
     }
 
     /// Adds a user to a node. All nodes have the user `default`.

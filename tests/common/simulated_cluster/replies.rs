@@ -23,7 +23,7 @@ const TOOK: Duration = Duration::from_micros(900);
 const RESPONSE: Duration = Duration::from_micros(200);
 
 /// Parts of the replies that are equal on all nodes, rendered once.
-pub(super) struct Shared {
+pub(crate) struct Shared {
     /// Lines of CLUSTER NODES by node name, without `myself`.
     lines: BTreeMap<String, String>,
     /// The counts of CLUSTER INFO for a node table without changes.
@@ -56,7 +56,7 @@ impl Cluster {
         self.node_replies(name, &self.shared())
     }
 
-    fn shared(&self) -> Shared {
+    pub(crate) fn shared(&self) -> Shared {
         let mut replicas: BTreeMap<String, Vec<String>> = BTreeMap::new();
         for (name, node) in &self.nodes {
             // A replica that only the exporter does not reach stays connected.
@@ -124,7 +124,8 @@ impl Cluster {
         }
     }
 
-    fn reply(&self, name: &str, command_id: CommandId, shared: &Shared) -> Arc<Reply> {
+    /// The reply of one node to one command.
+    pub(crate) fn reply(&self, name: &str, command_id: CommandId, shared: &Shared) -> Arc<Reply> {
         let node = &self.nodes[name];
         if let Some(error) = self.refusal(node, command_id) {
             return Arc::new(Reply::error(&error));
@@ -356,7 +357,7 @@ fn count<'a>(rows: impl Iterator<Item = &'a Row>) -> Counts {
 }
 
 /// Replaces the lines of the changed keys; adds missing ones at the end.
-fn put(lines: &mut Vec<(String, String)>, changed: &[(String, String)]) {
+pub(super) fn put(lines: &mut Vec<(String, String)>, changed: &[(String, String)]) {
     for (key, value) in changed {
         match lines.iter_mut().find(|(old, _)| old == key) {
             Some((_, old)) => old.clone_from(value),

@@ -1,107 +1,139 @@
-//! Parses the requests to a simulated node and writes its replies.
+//! Gets the replies to the requests of a client from the simulated cluster.
 
-use std::io::{Result, Write};
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
 
-use super::info::{KEYS_PER_SLOT, Moment};
-use super::node_table::Table;
-use super::{Deviation, Node, RequestCounts, now};
-use crate::common::healthy_settings::HEALTHY_SETTINGS;
+use rce_cluster::commands::CommandId;
+use rce_cluster::model::address::Address;
+use rce_cluster::model::reply::Reply;
+use rce_cluster::model::time::MonotonicTime;
 
-/// The length of all complete requests, and the replies to them.
-pub(super) fn answers(node: &Node, requests: &[u8]) -> (usize, Vec<u8>) {
-    let mut taken = 0;
-    let mut out = Vec::new();
-    let mut heard = RequestCounts::default();
-    let (act, table) = node.shown();
-    let moment = Moment { node, act, now: now() };
+use super::workload::{KEYS_PER_SLOT, Workload};
+use super::{Deviation, Shape, now};
+use crate::common::simulated_cluster::{Cluster, Shared};
 
-    while let Some((words, length)) = request(&requests[taken..]) {
-        taken += length;
-        heard.commands += 1;
-        heard.infos += u64::from(words == ["INFO"]);
-        heard.tables += u64::from(words == ["CLUSTER", "NODES"]);
-        heard.counted_slots += u64::from(words.starts_with(&["CLUSTER", "COUNTKEYSINSLOT"]));
-        if act != Deviation::Silent {
-            answer(&moment, &table, &words, &mut out).unwrap();
+/// For how many seconds the parts that all nodes share are reused. The pongs in the node tables grow older in that time.
+const SHARED_SECONDS: f64 = 1.0;
+
+/// A simulated cluster whose clock runs.
+pub(super) struct RunningCluster {
+    shape: Shape,
+    /// Number of its first node in all clusters.
+    first_place: usize,
+    started: MonotonicTime,
+    pub(super) has_application: bool,
+    healthy: Cluster,
+    deviations: BTreeMap<usize, Deviation>,
+    /// The cluster with all deviations; `None` after a change, until a node has to reply.
+    deviating: Option<Cluster>,
+    /// The shared parts of the replies of `deviating`, and when they were rendered.
+    shared: Option<(Shared, MonotonicTime)>,
+    /// The encoded reply to CLUSTER LINKS, which never changes. With 1000 nodes it has 24,000 elements.
+    links: Vec<u8>,
+}
+
+impl RunningCluster {
+    pub(super) fn new(shape: Shape, addresses: &[SocketAddr], first_place: usize) -> Self {
+        // Each cluster gets node ids of its own, also among several fleets.
+        let seed = (first_place as u64) << 32 | u64::from(addresses[0].port()) << 16;
+        let primaries = u16::try_from(shape.primaries).unwrap();
+        let replicas = u16::try_from(shape.replicas).unwrap();
+        let mut healthy = Cluster::healthy(primaries, replicas).renamed(seed);
+        for (number, address) in addresses.iter().enumerate() {
+            healthy =
+                healthy.at(&shape.name(number), &Address::new(&address.ip().to_string(), address.port()));
+        }
+
+        let mut links = Vec::new();
+        healthy.reply(&shape.name(0), CommandId::ClusterLinks, &healthy.shared()).write_resp(&mut links);
+
+        Self {
+            shape,
+            first_place,
+            started: now(),
+            has_application: false,
+            healthy,
+            deviations: BTreeMap::new(),
+            deviating: None,
+            shared: None,
+            links,
         }
     }
 
-    heard.bytes = out.len() as u64;
-    node.heard.lock().unwrap().add(heard);
-    (taken, out)
-}
-
-/// The words of the first request, and its length; `None` while it is incomplete.
-fn request(bytes: &[u8]) -> Option<(Vec<&str>, usize)> {
-    let (count, mut at) = header(bytes, 0, b'*')?;
-    let mut words = Vec::with_capacity(count);
-    for _ in 0..count {
-        let (length, begins) = header(bytes, at, b'$')?;
-        words.push(std::str::from_utf8(bytes.get(begins..begins + length)?).unwrap());
-        at = begins + length + 2;
+    pub(super) fn deviate(&mut self, number: usize, deviation: Deviation) {
+        self.deviations.insert(number, deviation);
+        self.deviating = None;
+        self.shared = None;
     }
-    (at <= bytes.len()).then_some((words, at))
-}
 
-fn header(bytes: &[u8], at: usize, kind: u8) -> Option<(usize, usize)> {
-    let line = bytes.get(at..)?;
-    let end = line.iter().position(|byte| *byte == b'\n')?;
-    assert_eq!(line[0], kind, "a client sends arrays of bulk strings");
-    let number = std::str::from_utf8(&line[1..end - 1]).unwrap().parse().unwrap();
-    Some((number, at + end + 1))
-}
-
-fn answer(at: &Moment<'_>, table: &Table, words: &[&str], out: &mut Vec<u8>) -> Result<()> {
-    let node = at.node;
-    let second = words.get(1).copied().unwrap_or_default();
-    match (words[0], second) {
-        ("PING", "") => out.write_all(b"+PONG\r\n"),
-        ("PING", mark) => bulk(out, |text| text.write_all(mark.as_bytes())),
-        ("AUTH" | "CLIENT", _) => out.write_all(b"+OK\r\n"),
-        ("INFO", "") => bulk(out, |text| at.info(text)),
-        ("INFO", "commandstats") => bulk(out, |text| at.command_stats(text)),
-        ("CLUSTER", "INFO") => bulk(out, |text| at.cluster_info(table.counts, text)),
-        ("CLUSTER", "NODES") => {
-            table.write(node.number, at.now, out);
-            Ok(())
-        }
-        ("CLUSTER", "LINKS") => {
-            let links = &node.layout.links;
-            write!(out, "*{}\r\n", 2 * (links.len() - 1))?;
-            out.extend(links[..node.number].iter().flatten());
-            out.extend(links[node.number + 1..].iter().flatten());
-            Ok(())
-        }
-        ("CLUSTER", "COUNTKEYSINSLOT") => write!(out, ":{KEYS_PER_SLOT}\r\n"),
-        ("CLUSTER", other) => write!(out, "-ERR unknown subcommand '{other}'. Try CLUSTER HELP.\r\n"),
-        ("CONFIG", "GET") => settings(&words[2..], out),
-        ("LASTSAVE", _) => write!(out, ":{}\r\n", at.now / 1_000_000 - 600),
-        ("TIME", _) => {
-            out.extend(b"*2\r\n");
-            bulk(out, |text| write!(text, "{}", at.now / 1_000_000))?;
-            bulk(out, |text| write!(text, "{}", at.now % 1_000_000))
-        }
-        ("SLOWLOG", "LEN") => out.write_all(b":0\r\n"),
-        ("LATENCY", "LATEST") => out.write_all(b"*0\r\n"),
-        ("DBSIZE", _) => write!(out, ":{}\r\n", at.keys()),
-        (other, _) => write!(out, "-ERR unknown command '{other}', with args beginning with: \r\n"),
+    pub(super) fn deviation(&self, number: usize) -> Deviation {
+        self.deviations.get(&number).copied().unwrap_or(Deviation::None)
     }
-}
 
-/// Writes a bulk string. Its length comes first, but is known only after `write` has written the content.
-fn bulk(out: &mut Vec<u8>, write: impl FnOnce(&mut Vec<u8>) -> Result<()>) -> Result<()> {
-    let begins = out.len();
-    write(out)?;
-    let head = format!("${}\r\n", out.len() - begins);
-    out.splice(begins..begins, head.bytes());
-    out.write_all(b"\r\n")
-}
-
-fn settings(names: &[&str], out: &mut Vec<u8>) -> Result<()> {
-    let requested: Vec<_> = HEALTHY_SETTINGS.iter().filter(|(name, _)| names.contains(name)).collect();
-    write!(out, "*{}\r\n", 2 * requested.len())?;
-    for (name, value) in requested {
-        write!(out, "${}\r\n{name}\r\n${}\r\n{value}\r\n", name.len(), value.len())?;
+    /// Writes the reply of a node to one request.
+    pub(super) fn write_reply(&mut self, number: usize, words: &[&str], out: &mut Vec<u8>) {
+        let reply = match words {
+            ["PING"] => Reply::Status("PONG".to_owned()),
+            ["PING", mark] => Reply::Bulk(mark.as_bytes().to_vec()),
+            ["AUTH" | "CLIENT", ..] => Reply::Status("OK".to_owned()),
+            ["CLUSTER", "COUNTKEYSINSLOT", _] => Reply::Int(KEYS_PER_SLOT as i64),
+            ["CLUSTER", "LINKS"] => return out.extend_from_slice(&self.links),
+            ["DBSIZE"] => Reply::Int(self.workload(number).keys as i64),
+            ["INFO", "commandstats"] => {
+                Reply::Bulk(self.workload(number).format_command_stats().into_bytes())
+            }
+            ["SLOWLOG", "GET", _] => Reply::Array(Vec::new()),
+            _ => match CommandId::ALL.into_iter().find(|command| command.definition().args == words) {
+                Some(command) => return self.write_simulated_reply(number, command, out),
+                None => {
+                    Reply::error(&format!("ERR unknown command '{}', with args beginning with: ", words[0]))
+                }
+            },
+        };
+        reply.write_resp(out);
     }
-    Ok(())
+
+    fn write_simulated_reply(&mut self, number: usize, command: CommandId, out: &mut Vec<u8>) {
+        let workload = self.workload(number);
+        let name = self.shape.name(number);
+        let mut cluster =
+            self.deviating.take().unwrap_or_else(|| self.apply_deviations()).at_time(workload.now);
+
+        if command == CommandId::Info {
+            for member in self.shape.list_shard(number) {
+                let member = self.shape.name(member);
+                let is_primary = cluster.seen(&name, &member).primary.is_none();
+                let offset = if is_primary { workload.primary_offset() } else { workload.replica_offset() };
+                cluster = cluster.offset(&member, offset);
+            }
+            cluster = cluster.renew_info(&name, workload.list_info_fields());
+        }
+        if command == CommandId::ClusterInfo {
+            cluster = cluster.renew_cluster_info(&name, &workload.list_bus_fields(self.shape.nodes()));
+        }
+
+        self.shared.take_if(|(_, rendered_at)| workload.now.seconds_since(*rendered_at) > SHARED_SECONDS);
+        let (shared, _) = self.shared.get_or_insert_with(|| (cluster.shared(), workload.now));
+        cluster.reply(&name, command, shared).write_resp(out);
+        self.deviating = Some(cluster);
+    }
+
+    fn apply_deviations(&self) -> Cluster {
+        let mut cluster = self.healthy.clone();
+        for (number, deviation) in &self.deviations {
+            cluster = deviation.apply(cluster, self.shape, *number);
+        }
+        cluster
+    }
+
+    fn workload(&self, number: usize) -> Workload {
+        let primary = self.shape.name(number % self.shape.primaries);
+        Workload {
+            place: self.first_place + number,
+            keys: u64::from(self.healthy.seen(&primary, &primary).slots.len()) * KEYS_PER_SLOT,
+            has_application: self.has_application,
+            started: self.started,
+            now: now(),
+        }
+    }
 }

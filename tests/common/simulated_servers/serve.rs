@@ -10,8 +10,8 @@ use tokio::sync::oneshot;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
-use super::replies::answers;
-use super::{Deviation, Node};
+use super::{Deviation, Node, RequestCounts};
+use crate::common::resp::take_request;
 
 /// Serves all nodes on one thread until the sender of `stopped` is dropped.
 pub(super) fn until(stopped: oneshot::Receiver<()>, nodes: Vec<(Bound, Arc<Node>)>) {
@@ -50,13 +50,35 @@ async fn converse(mut stream: TcpStream, node: &Node) -> io::Result<()> {
     let mut requests = Vec::with_capacity(2048);
 
     while stream.read_buf(&mut requests).await? > 0 {
-        let (taken, answers) = answers(node, &requests);
-        requests.drain(..taken);
+        let deviation = node.cluster.lock().unwrap().deviation(node.number);
+        let replies = reply_to_all(node, deviation, &mut requests);
 
-        if let (Deviation::Delayed(latency) | Deviation::SuspectsSlowly(_, latency), _) = node.shown() {
+        if let Deviation::Delayed(latency) | Deviation::SuspectsSlowly(_, latency) = deviation {
             sleep(latency).await;
         }
-        stream.write_all(&answers).await?;
+        stream.write_all(&replies).await?;
     }
     Ok(())
+}
+
+/// Takes all complete requests, counts them, and returns their replies.
+fn reply_to_all(node: &Node, deviation: Deviation, requests: &mut Vec<u8>) -> Vec<u8> {
+    let mut cluster = node.cluster.lock().unwrap();
+    let mut replies = Vec::new();
+    let mut heard = RequestCounts::default();
+
+    while let Some(words) = take_request(requests) {
+        let words: Vec<&str> = words.iter().map(String::as_str).collect();
+        heard.commands += 1;
+        heard.infos += u64::from(words == ["INFO"]);
+        heard.tables += u64::from(words == ["CLUSTER", "NODES"]);
+        heard.counted_slots += u64::from(words.starts_with(&["CLUSTER", "COUNTKEYSINSLOT"]));
+        if deviation != Deviation::Silent {
+            cluster.write_reply(node.number, &words, &mut replies);
+        }
+    }
+
+    heard.bytes = replies.len() as u64;
+    node.heard.lock().unwrap().add(heard);
+    replies
 }

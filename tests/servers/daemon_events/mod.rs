@@ -44,8 +44,7 @@ fn wait_until_keys_counted(exporter: &Exporter, cluster: &str) -> Samples {
 /// Waits until every node has replied, and the cluster's `loops` poll loops have opened all their connections.
 fn connected(exporter: &Exporter, cluster: &str, loops: u32) -> Samples {
     wait_until_reachable(exporter, cluster);
-    // The recorded statistics have a call of CLIENT PAUSE, so the first poll also leads to a CLIENT LIST.
-    let connects = f64::from(2 * loops + 1) * NODES as f64;
+    let connects = f64::from(2 * loops) * NODES as f64;
     exporter.until("all connections were opened", |s| {
         cluster_metric(s, CONNECTS, cluster).is_some_and(|opened| opened >= connects)
     })

@@ -34,8 +34,8 @@ async fn first_query_sends_every_command() {
         .collect();
     assert_eq!(asked, wanted);
 
-    assert!(reply(&replies, CommandId::Info).text().unwrap().contains("redis_version:7.0.15"));
-    assert_eq!(reply(&replies, CommandId::LastSave), &Reply::Int(1_795_361_599));
+    assert!(reply(&replies, CommandId::Info).text().unwrap().contains("redis_version:7.2.6"));
+    assert_eq!(reply(&replies, CommandId::LastSave), &Reply::Int(1_759_999_900));
     assert_eq!(replies.slot_key_counts, [(5, Reply::Int(7)), (16383, Reply::Int(7))]);
     assert!((before..=system_clock::now()).contains(&replies.queried_at));
     assert!(
@@ -96,7 +96,8 @@ async fn sends_slow_commands_seldom_and_repeats_their_last_replies() {
 
 #[tokio::test]
 async fn sends_opt_in_commands_if_enabled() {
-    let node = FakeNode::healthy().spawn().await;
+    let stats = Reply::Bulk("# Commandstats\r\ncmdstat_ping:calls=1,usec=1,usec_per_call=1.00\r\n".into());
+    let node = FakeNode::healthy().set_reply("INFO commandstats", stats).spawn().await;
     let mut client = TestClient::with_cluster(
         Cluster { command_stats: true, latency_stats: true, hot_keys: true, ..cluster() },
         node.target(),
@@ -227,7 +228,9 @@ async fn returns_errors_of_loading_busy_and_redirecting_nodes() {
 
 #[tokio::test]
 async fn requests_settings_one_by_one_if_server_takes_one_name() {
-    let node = FakeNode::healthy().fault(Fault::OneSetting).spawn().await;
+    let settings = ["cluster-node-timeout", "15000", "maxmemory", "0", "appendonly", "no"];
+    let settings = Reply::Array(settings.map(|word| Reply::Bulk(word.into())).to_vec());
+    let node = FakeNode::healthy().set_reply("CONFIG GET", settings).fault(Fault::OneSetting).spawn().await;
     let mut client = TestClient::new(node.target());
 
     assert!(matches!(reply(&client.query().await, CommandId::ConfigGet), Reply::Error { .. }));

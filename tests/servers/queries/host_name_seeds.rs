@@ -6,8 +6,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::common::dns_server::{Answer, DnsServer};
-use crate::common::fake_cluster::{Served, answers};
-use crate::common::fake_node::{FakeNode, Fault};
+use crate::common::fake_cluster::Served;
+use crate::common::fake_node::{FakeNode, Fault, answers};
 use crate::common::simulated_cluster::Cluster;
 use crate::common::web;
 use rce_analysis::history::History;

@@ -10,8 +10,7 @@ use rce_polling::config::{self, Poll};
 use rce_polling::poll::{Poller, PollerContext};
 
 use crate::common::dns_server::{Answer, DnsServer};
-use crate::common::fake_cluster::answers;
-use crate::common::fake_node::FakeNode;
+use crate::common::fake_node::{FakeNode, answers};
 use crate::common::node_client::cluster;
 use crate::common::simulated_cluster::Cluster;
 

@@ -2,8 +2,7 @@
 
 use std::time::Duration;
 
-use crate::common::fake_cluster::answers;
-use crate::common::fake_node::FakeNode;
+use crate::common::fake_node::{FakeNode, answers};
 use crate::common::node_client::{TestClient, cluster};
 use crate::common::simulated_cluster::{Cluster, Server};
 use rce_cluster::commands::CommandId;

@@ -73,8 +73,8 @@ async fn queries_server_of_trusted_authority() {
     let node = FakeNode::healthy().tls(authority.server("127.0.0.1", false)).spawn().await;
     let mut client = client(authority.trusted(), &node);
 
-    // The replies to CLUSTER LINKS, CONFIG GET and INFO commandstats are only returned once: their parsed form is kept.
-    for answers in [16, 13, 13] {
+    // The replies to CLUSTER LINKS, CONFIG GET, ACL USERS and INFO commandstats are only returned once: their parsed form is kept.
+    for answers in [16, 12, 12] {
         let replies = client.query().await;
         assert_eq!((kind(&replies), replies.command_replies.len()), ("none", answers));
         // The beginning of 4096: when certificates generated here expire by default.
