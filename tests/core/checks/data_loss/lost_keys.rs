@@ -89,17 +89,17 @@ fn replica_that_still_has_the_keys_is_named_and_its_sync_is_stopped() {
 }
 
 #[test]
-fn unassigned_slots_get_an_owner_before_the_restore() {
+fn unassigned_slots_get_an_owner_before_the_replica_is_saved() {
     let before = filled(1);
     let emptied = restarted(before.clone(), "m1", 0).link("r1", Link::Down { seconds: 3 });
-    let find_step_before_restore = |after: Cluster| {
+    let find_step_before_rejoin = |after: Cluster| {
         let steps = analyze(&after).shown_steps("data_lost");
-        let decision = steps.iter().position(|step| step.starts_with("Decide whether to restore")).unwrap();
-        steps[decision - 1].clone()
+        let rejoin = steps.iter().position(|step| step.contains("The command first saves the keys")).unwrap();
+        steps[rejoin - 1].clone()
     };
 
-    assert!(find_step_before_restore(emptied.clone().unassign(0..=499)).contains("slots_uncovered"));
-    assert!(!find_step_before_restore(emptied).contains("slots_uncovered"));
+    assert!(find_step_before_rejoin(emptied.clone().unassign(0..=499)).contains("slots_uncovered"));
+    assert!(!find_step_before_rejoin(emptied).contains("slots_uncovered"));
 }
 
 #[test]
