@@ -24,8 +24,17 @@ const CERTAINTY: f32 = 0.9;
 /// Share of the comparisons that must show growth for a forecast to go on.
 const CERTAINTY_TO_GO_ON: f32 = 0.6;
 
-/// Growth counts as slowing down if the last third of the comparisons shows less than this share of the earlier speed.
+/// Growth counts as slowing down if the last third of the comparisons shows less than this share of the earlier speed. Within
+/// a day, that also holds for the newest comparison.
 const MIN_SPEED: f32 = 0.9;
+
+/// Growth by this share of the limit per hour is forecast although the limit is beyond the horizon.
+const FAST_GROWTH: f64 = 0.3;
+
+/// Below this share of the limit, a forecast at the scale of minutes is early: only fast growth has one.
+const EARLY_SHARE: f32 = 0.7;
+/// An early forecast ends if the growth falls to this share of its speed. Fast growth is often an import that ends.
+const EARLY_MIN_SPEED: f32 = 0.8;
 
 /// A forecast that has begun may look ahead this many times further than a new one, so that it does not come and go.
 const HORIZON_TO_GO_ON: f64 = 1.5;
@@ -42,14 +51,14 @@ struct Scale {
     comparisons: usize,
     /// Hours of history that a forecast at this scale needs. With less history, the growth may be the usual rise of every morning.
     min_hours: usize,
-    /// Share of the limit below which this scale makes no forecast. Fast growth is often an import that ends.
+    /// Share of the limit below which this scale makes no forecast.
     min_share: f32,
     /// Seconds that a forecast at this scale looks ahead.
     horizon: f64,
 }
 
 const SCALES: [Scale; 3] = [
-    Scale { minutes: 1, kept: 30, lag: 10, comparisons: 20, min_hours: 0, min_share: 0.7, horizon: 3600.0 },
+    Scale { minutes: 1, kept: 30, lag: 10, comparisons: 20, min_hours: 0, min_share: 0.5, horizon: 3600.0 },
     Scale {
         minutes: 10,
         kept: 18,
@@ -71,6 +80,7 @@ const SCALES: [Scale; 3] = [
 ];
 
 const MINUTES: usize = 0;
+const TEN_MINUTES: usize = 1;
 const HOURS: usize = 2;
 
 /// Growth that reaches a limit.
@@ -176,7 +186,11 @@ impl UsageSeries {
         let growth = if has_new_peak { self.fit(index, limit, known.is_some()) } else { known }?;
 
         let seconds_left = self.project(index, growth, limit);
-        if seconds_left > scale.horizon * if known.is_some() { HORIZON_TO_GO_ON } else { 1.0 } {
+        let per_second = f64::from(growth) / scale.to_seconds(scale.lag);
+        let tolerance = if known.is_some() { HORIZON_TO_GO_ON } else { 1.0 };
+        let is_near = seconds_left <= scale.horizon * tolerance;
+        let is_fast = per_second * 3600.0 * tolerance >= FAST_GROWTH * f64::from(limit);
+        if !is_near && !is_fast {
             return None;
         }
         self.scales[index].growth = Some(growth);
@@ -188,12 +202,7 @@ impl UsageSeries {
                 || self.least_daily_growth().is_some_and(|least| {
                     least >= growth / 2.0 && self.project(index, least, limit) <= WITHIN_HOURS
                 }));
-        Some(Trend {
-            seconds_left,
-            per_second: f64::from(growth) / scale.to_seconds(scale.lag),
-            is_urgent,
-            scale: index,
-        })
+        Some(Trend { seconds_left, per_second, is_urgent, scale: index })
     }
 
     /// The least growth from one day to the next; `None` unless every hour has grown.
@@ -236,16 +245,33 @@ impl UsageSeries {
         if goes_on {
             // The forecast ends if the last three comparisons show less than half of the growth, as when an import ends. At the scale of
             // days, any growth is enough, because some hours of a day are quiet.
-            let least = if index == HOURS { 0.0 } else { growth / 2.0 };
+            let least = match index {
+                HOURS => 0.0,
+                MINUTES if peak < limit * EARLY_SHARE => growth * EARLY_MIN_SPEED,
+                _ => growth / 2.0,
+            };
             return (median(&differences[count - 3..]) > least).then_some(growth);
         }
 
         let early = median(&differences[..count / 3]);
         let late = median(&differences[count - count / 3..]);
+        let has_just_slowed = index != HOURS && differences[count - 1] < growth * MIN_SPEED;
+        if late < early.max(growth) * MIN_SPEED || has_just_slowed {
+            return None;
+        }
+
         // If every day is higher than the one before, a finer scale must exceed the usual peak by more than that daily growth.
         let expected = if index == HOURS { 0.0 } else { self.least_daily_growth().unwrap_or(0.0) };
-        (late >= early.max(growth) * MIN_SPEED && peak - growth > self.usual_peak(scale) + expected)
-            .then_some(growth)
+        let recent_peak = if index == MINUTES { self.find_peak_of_last_hours() } else { 0.0 };
+        let known_peak = recent_peak.max(self.usual_peak(scale) + expected);
+        (peak - growth > known_peak).then_some(growth)
+    }
+
+    /// Finds the highest usage in the last three hours, without the half hour that the scale of minutes compares. The samples of whole
+    /// hours show such a peak up to two hours later.
+    fn find_peak_of_last_hours(&self) -> f32 {
+        let compared = SCALES[MINUTES].kept / SCALES[TEN_MINUTES].minutes;
+        self.scales[TEN_MINUTES].peaks.iter().rev().skip(compared).copied().fold(0.0, f32::max)
     }
 
     /// Computes by how much each recent sample exceeds the one [`Scale::lag`] samples earlier, oldest first. Returns `None` if more

@@ -70,6 +70,49 @@ fn memory_forecast_names_limit_time_and_cause() {
     assert_summary(&both, HOURS, "larger values.");
 }
 
+/// Returns the share of the limit that is used when the first forecast begins. `usage` gives that share for each minute.
+fn find_first_forecast(usage: impl Fn(f64) -> f64) -> Option<f64> {
+    let mut series = UsageSeries::default();
+    for minute in 0..600 {
+        let used = usage(f64::from(minute));
+        series.add(Some(used));
+        if series.forecast(1.0).is_some() {
+            return Some(used);
+        }
+    }
+    None
+}
+
+#[test]
+fn fast_growth_is_forecast_from_half_of_the_limit() {
+    for per_hour in [0.32, 0.38, 0.6] {
+        let used = find_first_forecast(|minute| 0.1 + per_hour * minute / 60.0).unwrap();
+        assert!((0.5..0.52).contains(&used), "{per_hour}: {used}");
+    }
+
+    let slow = find_first_forecast(|minute| 0.1 + 0.2 * minute / 60.0).unwrap();
+    assert!((0.79..0.82).contains(&slow), "{slow}");
+}
+
+#[test]
+fn fast_growth_alerts_more_than_an_hour_before_the_limit() {
+    // 380 MB an hour fill the 1 GB in minute 110.
+    let checked = watch(44, |cluster, at| set(cluster, "used_memory", 300 * MB + 380 * MB * at / 60));
+
+    assert_eq!(checked.is_due(HOURS), Some(true));
+}
+
+#[test]
+fn fast_growth_below_a_peak_of_the_last_hours_has_no_forecast() {
+    // The first tooth is too short for a forecast, and the second ends at the same height.
+    let teeth = |minute: f64| match minute {
+        ..20.0 => 0.4 + 0.012 * minute,
+        _ => 0.4 + 0.006 * ((minute - 20.0) % 40.0),
+    };
+
+    assert_eq!(find_first_forecast(teeth), None);
+}
+
 #[test]
 fn growing_load_is_forecast_and_never_urgent() {
     let seconds = |at: u64| (0..=at).map(|minute| 60.0 * (0.5 + 0.008 * minute as f64)).sum::<f64>();
