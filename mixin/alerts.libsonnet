@@ -7,7 +7,6 @@ local places = {
   findingsDropped: { alert: 'RedisClusterFindingsDropped', text: '(rediscluster_findings_dropped) > %s', default: 0 },
   pollsOverrun: { alert: 'RedisClusterPollsOverrun', text: 'polls_overrun_total[15m]) > %s', default: 5 },
   pollsPanicked: { alert: 'RedisClusterFrameStale', text: 'polls_panicked_total[15m]) > %s', default: 3 },
-  memoryUsedRatio: { alert: 'RedisClusterMemoryFullSoon', text: 'used_bytes / rediscluster_node_memory_limit_bytes)[5m:15s]) > %s', default: 0.5 },
 };
 
 local alertNames = [rule.alert for group in groups for rule in group.rules];

@@ -12,8 +12,6 @@
       pollsOverrun: 5,
       // RedisClusterFrameStale: panics of a poll loop within 15 minutes.
       pollsPanicked: 3,
-      // RedisClusterMemoryFullSoon: least share of the memory that is used already.
-      memoryUsedRatio: 0.5,
     },
 
     // Names of alerts to leave out.

@@ -250,40 +250,6 @@ tests:
               description: "orders has 7 findings without a series. Every check still has its alert. But some affected nodes are missing from the metrics. First: open the status page, which lists all findings."
               runbook_url: http://rce-1:19121/clusters/orders
 
-  - name: memory grows where nothing may be evicted (with a failed scrape), where something may, and where there is room
-    interval: 1m
-    input_series:
-      - { series: 'rediscluster_up{instance="rce-1:19121",redis_cluster="orders"}', values: '1+0x100' }
-      # 6 MB in a minute, of 1 GB: 1.44 GB more in four hours.
-      - { series: 'rediscluster_node_memory_used_bytes{instance="rce-1:19121",redis_cluster="orders",redis_node="a:1"}', values: '3e8+6e6x100' }
-      - { series: 'rediscluster_node_memory_limit_bytes{instance="rce-1:19121",redis_cluster="orders",redis_node="a:1"}', values: '1e9+0x40 stale 1e9+0x60' }
-      - { series: 'rediscluster_node_info{instance="rce-1:19121",redis_cluster="orders",redis_node="a:1",redis_shard="sa"}', values: '1+0x40 stale 1+0x60' }
-      - { series: 'rediscluster_node_memory_evicting{instance="rce-1:19121",redis_cluster="orders",redis_node="a:1"}', values: '0+0x40 stale 0+0x60' }
-      - { series: 'rediscluster_node_memory_used_bytes{instance="rce-1:19121",redis_cluster="orders",redis_node="b:1"}', values: '3e8+6e6x100' }
-      - { series: 'rediscluster_node_memory_limit_bytes{instance="rce-1:19121",redis_cluster="orders",redis_node="b:1"}', values: '1e9+0x100' }
-      - { series: 'rediscluster_node_info{instance="rce-1:19121",redis_cluster="orders",redis_node="b:1",redis_shard="sb"}', values: '1+0x100' }
-      - { series: 'rediscluster_node_memory_evicting{instance="rce-1:19121",redis_cluster="orders",redis_node="b:1"}', values: '1+0x100' }
-      - { series: 'rediscluster_node_memory_used_bytes{instance="rce-1:19121",redis_cluster="orders",redis_node="c:1"}', values: '6e8+1e5x100' }
-      - { series: 'rediscluster_node_memory_limit_bytes{instance="rce-1:19121",redis_cluster="orders",redis_node="c:1"}', values: '1e9+0x100' }
-      - { series: 'rediscluster_node_info{instance="rce-1:19121",redis_cluster="orders",redis_node="c:1",redis_shard="sc"}', values: '1+0x100' }
-      - { series: 'rediscluster_node_memory_evicting{instance="rce-1:19121",redis_cluster="orders",redis_node="c:1"}', values: '0+0x100' }
-      # A load that has ended.
-      - { series: 'rediscluster_node_memory_used_bytes{instance="rce-1:19121",redis_cluster="orders",redis_node="d:1"}', values: '3e8+3e7x10 6e8+0x90' }
-      - { series: 'rediscluster_node_memory_limit_bytes{instance="rce-1:19121",redis_cluster="orders",redis_node="d:1"}', values: '1e9+0x100' }
-      - { series: 'rediscluster_node_info{instance="rce-1:19121",redis_cluster="orders",redis_node="d:1",redis_shard="sd"}', values: '1+0x100' }
-      - { series: 'rediscluster_node_memory_evicting{instance="rce-1:19121",redis_cluster="orders",redis_node="d:1"}', values: '0+0x100' }
-    alert_rule_test:
-      # Half is used after 34 minutes, and the alert holds for 15.
-      - { eval_time: 48m, alertname: RedisClusterMemoryFullSoon, exp_alerts: [] }
-      - eval_time: 50m
-        alertname: RedisClusterMemoryFullSoon
-        exp_alerts:
-          - exp_labels: { redis_cluster: orders, redis_shard: sa, redis_node: 'a:1', priority: P2, severity: warning }
-            exp_annotations:
-              summary: "Memory full soon: at the current growth, a node reaches its memory limit within 4 hours."
-              description: "orders: in 4 hours, a:1 will need 204% of its memory limit. This forecast continues the growth of the last hour. First: find out which application writes so much, or raise maxmemory if the host has free memory."
-              runbook_url: http://rce-1:19121/runbooks/memory_exhaustion
-
   - name: polls overrun, and hardly ever
     interval: 1m
     input_series:

@@ -228,28 +228,3 @@ fn no_keys_are_missing_in_a_cache_with_a_new_address() {
     assert_missing(&["a A primary 5000 evicting"], &["x A primary 0 evicting"], &[]);
     assert_missing(&["a A primary 5000 expiring"], &["x A primary 100 expiring"], &[]);
 }
-
-#[test]
-fn trend_of_memory_goes_on_with_a_new_exporter() {
-    let input = |before: &str, now: &str| {
-        let mut input = Vec::new();
-        for (instance, start, steps, used) in [("a", 0, 59, before), ("b", 60, 30, now)] {
-            let labels = format!(r#"instance={instance:?},redis_node="n""#);
-            let values = [
-                ("memory_used_bytes", used),
-                ("memory_limit_bytes", "1000"),
-                ("memory_evicting", "0"),
-                ("info", "1"),
-            ];
-            for (metric, value) in values {
-                let samples = after(start, &format!("{value}x{steps} stale"));
-                input.push(series(&format!("node_{metric}"), &labels, &samples));
-            }
-        }
-        input
-    };
-
-    assert_alerts("RedisClusterMemoryFullSoon", &input("500+3", "680+3"), "70m", &["n"]);
-    // Twenty minutes of growth are no trend of an hour.
-    assert_alerts("RedisClusterMemoryFullSoon", &input("600", "600+2"), "80m", &[]);
-}

@@ -19,8 +19,6 @@ const READ_BY_RULES: &[&str] = &[
     "rediscluster_node_keys_expiring",
     "rediscluster_node_loading",
     "rediscluster_node_memory_evicting",
-    "rediscluster_node_memory_limit_bytes",
-    "rediscluster_node_memory_used_bytes",
     "rediscluster_node_name_info",
     "rediscluster_node_uptime_seconds",
     "rediscluster_poll_timestamp_seconds",
@@ -31,6 +29,9 @@ const READ_BY_RULES: &[&str] = &[
     "rediscluster_view_rank",
     // Only rules that users write read this metric.
     "rediscluster_check_firing",
+    // Only the rules of 0.11.0 read these two metrics.
+    "rediscluster_node_memory_limit_bytes",
+    "rediscluster_node_memory_used_bytes",
     // No rule reads the following metrics. They are in this set so that the dashboards show the verdict and the problems as early as
     // the alerts do.
     "rediscluster_node_finding_start_timestamp_seconds",

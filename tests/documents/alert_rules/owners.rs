@@ -170,33 +170,6 @@ fn handover_of_a_cluster_with_an_owner_is_planned() {
 }
 
 #[test]
-fn memory_limit_of_an_exporter_that_is_gone_does_not_count() {
-    let mut series = Vec::new();
-    for (metric, of_gone, of_other) in [
-        ("memory_used_bytes", "600+5x20 stale", "600+5x30"),
-        ("memory_limit_bytes", "1000x20 stale", "1000x20 9000x9"),
-        ("memory_evicting", "0x20 stale", "0x30"),
-        ("info", "1x20 stale", "1x30"),
-    ] {
-        for (exporter, values) in [("a", of_gone), ("b", of_other)] {
-            let name = format!(
-                r#"rediscluster_node_{metric}{{redis_cluster="c",redis_node="n",instance="{exporter}"}}"#
-            );
-            series.push(json!({ "series": name, "values": values }));
-        }
-    }
-
-    let counts = [("20m", 1), ("22m", 0)].map(|(time, count)| {
-        json!({ "expr": "count(ALERTS) or vector(0)", "eval_time": time, "exp_samples": [{ "labels": "{}", "value": count }] })
-    });
-
-    run_promtool(
-        &["MemoryFullSoon"],
-        &json!({ "interval": "1m", "input_series": series, "promql_expr_test": counts }),
-    );
-}
-
-#[test]
 fn every_rule_about_a_cluster_keeps_its_owner() {
     for rule in alerts() {
         let description = rule["annotations"]["description"].as_str().unwrap();
@@ -205,35 +178,4 @@ fn every_rule_about_a_cluster_keeps_its_owner() {
 
         assert_eq!(expr.contains("redis_owner,redis_environment"), is_about_cluster, "{rule}");
     }
-}
-
-#[test]
-fn forecast_of_prometheus_does_not_begin_under_full_memory_and_is_not_ended_by_it() {
-    let mut series = Vec::new();
-    for (cluster, full_memory) in [("early", "0x5 1x25"), ("late", "0x22 1x8")] {
-        let shard = format!("redis_cluster={cluster:?},redis_shard=\"s\"");
-        let alert = format!("rediscluster_alert{{{shard},check=\"memory_exhaustion\"}}");
-        series.push(json!({ "series": alert, "values": full_memory }));
-
-        for (metric, values) in [
-            ("memory_used_bytes", "600+5x30"),
-            ("memory_limit_bytes", "1000x30"),
-            ("memory_evicting", "0x30"),
-            ("info", "1x30"),
-        ] {
-            let name = format!("rediscluster_node_{metric}{{{shard},redis_node=\"n\"}}");
-            series.push(json!({ "series": name, "values": values }));
-        }
-    }
-
-    let test = json!({
-        "interval": "1m",
-        "input_series": series,
-        "promql_expr_test": [{
-            "expr": r#"count by (redis_cluster) (ALERTS{alertname="RedisClusterMemoryFullSoon",alertstate="firing"})"#,
-            "eval_time": "30m",
-            "exp_samples": [{ "labels": r#"{redis_cluster="late"}"#, "value": 1 }],
-        }],
-    });
-    run_promtool(&["MemoryFullSoon", "MemoryExhaustion"], &test);
 }

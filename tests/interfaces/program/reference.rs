@@ -53,7 +53,7 @@ fn errors_below_checks_say_what_to_write() {
         ("big_keys: { hold: 5 }", "such as 90s or 15m"),
         ("big_keys: { hold: 1y }", "from 0s to 30d"),
         ("RedisClusterBigKeys: { enabled: false }", "write `big_keys`"),
-        ("RedisClusterMemoryFullSoon: { enabled: false }", "exporter.rules.yml"),
+        ("RedisClusterPollsOverrun: { enabled: false }", "exporter.rules.yml"),
     ] {
         let (code, text) = run_checks(&format!("defaults: {{ checks: {{ {checks} }} }}"), &[]);
         assert_eq!(code, 4, "{checks}: {text:.500}");
