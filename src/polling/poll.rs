@@ -126,8 +126,6 @@ impl Poller {
     ) -> Self {
         let resolver = context.resolver.clone().unwrap_or_else(Resolver::system);
         let mut connector = Connector::new(Arc::clone(cluster), poll_settings.timeout, Arc::clone(&resolver));
-        // The backoff is at most 1.5 poll intervals, so a node that is back gets a connection by the second poll at the latest.
-        connector.max_backoff = poll_settings.interval + poll_settings.interval / 2;
         connector.counters = Arc::clone(&context.counters);
         let connector = Arc::new(connector);
 

@@ -8,7 +8,6 @@
 #![allow(clippy::disallowed_methods, reason = "part of the shell: deadlines and response times need a clock")]
 
 mod auth;
-mod backoff;
 mod connect;
 mod connection;
 mod connection_totals;

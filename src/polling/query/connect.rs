@@ -39,8 +39,6 @@ const KEEPALIVE: Duration = Duration::from_secs(30);
 pub struct Connector {
     pub(crate) cluster: Arc<Cluster>,
     pub(crate) timeout: Duration,
-    /// Limits the pause between attempts to connect to a node that cannot be reached.
-    pub max_backoff: Duration,
     /// Counts the connections that were opened, TLS handshake included.
     pub counters: Arc<ClusterCounters>,
     resolver: Arc<Resolver>,
@@ -63,7 +61,6 @@ impl Connector {
         Self {
             cluster,
             timeout,
-            max_backoff: Duration::MAX,
             counters: Arc::default(),
             resolver,
             tls,

@@ -8,7 +8,6 @@ use std::time::{Duration, Instant};
 use secrecy::SecretString;
 
 use super::auth::Login;
-use super::backoff::Backoff;
 use super::connect::Connector;
 use super::connection::{Commands, Connection, QueryFailure};
 use super::deadline::{Deadline, QueryStep};
@@ -41,8 +40,6 @@ pub struct NodeClient {
     pub(crate) idle: SharedConnection,
     /// Number of PINGs that were sent between the polls, as of the last poll.
     pub(crate) sent_pings: u64,
-    /// Set while the last attempt to connect failed.
-    backoff: Option<Backoff>,
     /// The addresses to which the target's host name last resolved.
     addresses: Vec<SocketAddr>,
     commands: u64,
@@ -61,7 +58,6 @@ impl NodeClient {
             connector,
             idle: SharedConnection::default(),
             sent_pings: 0,
-            backoff: None,
             addresses: Vec::new(),
             commands: 0,
             long_replies_paused_until: None,
@@ -94,15 +90,11 @@ impl NodeClient {
         }
     }
 
-    /// Sends all commands that are due, and returns within the timeout. During the pause after failed attempts to connect it
-    /// returns the last error at once.
+    /// Sends all commands that are due, and returns within the timeout. Each call tries to connect if no connection is open, so an error
+    /// always shows the present state of the node.
     pub async fn query(&mut self, options: QueryOptions<'_>) -> Replies {
         let mut replies = Replies::new(self.target.clone(), system_clock::now());
         let started = Instant::now();
-        if let Some(backoff) = self.backoff.as_ref().filter(|backoff| started < backoff.until) {
-            return replies.with_error(backoff.error.clone());
-        }
-
         let cluster = Arc::clone(&self.connector.cluster);
         let result = self.send_for_poll(Commands::Due(options, &cluster)).await;
         self.sent_pings = self.idle.lock().sent_pings;
@@ -164,20 +156,8 @@ impl NodeClient {
 
     /// Sends commands for watched keys, and returns one reply for each. The client must not be that of the polls.
     pub(crate) async fn read_keys(&mut self, calls: &[KeyCall]) -> Result<Vec<Reply>, QueryError> {
-        let started = Instant::now();
-        if let Some(backoff) = self.backoff.as_ref().filter(|backoff| started < backoff.until) {
-            return Err(backoff.error.error.clone());
-        }
-
         self.is_probe = true;
         let result = self.send(Commands::Keys(calls)).await;
-        let failures = self.backoff.take().map_or(0, |backoff| backoff.failures) + 1;
-        if let Err(QueryFailure { reason, .. }) = &result
-            && !has_too_long_replies(&result)
-            && !matches!(reason.error, QueryError::Timeout { .. })
-        {
-            self.backoff = Some(Backoff::new(failures, started, self.connector.max_backoff, reason.clone()));
-        }
 
         self.report_probe_commands();
         // The records of late replies are dropped here. No poll collects them from this client, so they would pile up.
@@ -205,18 +185,18 @@ impl NodeClient {
     /// Sends only the PING that ends each request; `None` if there is no reply within `timeout`.
     pub(crate) async fn ping(&mut self, timeout: Duration) -> Option<RoundTrip> {
         self.is_probe = true;
-        let timing = self.send_within(Commands::Only(&[]), timeout).await.ok()?.timing;
+        let deadline = Deadline::after(Instant::now(), timeout);
+        let timing = self.send_before(Commands::Only(&[]), deadline).await.ok()?.timing;
         self.report_probe_commands();
         Some(RoundTrip { sent_at: timing.sent_at, replied_at: timing.sent_at.plus(timing.response_time?) })
     }
 
     async fn send(&mut self, commands: Commands<'_>) -> QueryResult {
-        self.send_within(commands, self.connector.timeout).await
+        self.send_before(commands, Deadline::after(Instant::now(), self.connector.timeout)).await
     }
 
-    /// Sends a request over the open connection or a new one. A failure starts no backoff, so it does not delay later polls.
-    async fn send_within(&mut self, commands: Commands<'_>, timeout: Duration) -> QueryResult {
-        let deadline = Deadline::after(Instant::now(), timeout);
+    /// Sends a request over the open connection or a new one.
+    async fn send_before(&mut self, commands: Commands<'_>, deadline: Deadline) -> QueryResult {
         match self.send_over_open_connection(commands, deadline).await {
             Some(result) => result,
             // The future is boxed, because connecting is rare. Otherwise the futures of all queries would reserve space for it.
@@ -224,28 +204,13 @@ impl NodeClient {
         }
     }
 
-    /// Sends a request of a poll, whose result decides whether the node is up. A failure on a new connection starts a backoff. If the
-    /// replies are too long, the request is repeated without the optional commands that have long replies.
+    /// Sends a request of a poll, whose result decides whether the node is up. If the replies are too long, the request is repeated without
+    /// the optional commands that have long replies.
     async fn send_for_poll(&mut self, commands: Commands<'_>) -> QueryResult {
-        let started = Instant::now();
-        let deadline = Deadline::after(started, self.connector.timeout);
-        let reused = self.send_over_open_connection(commands, deadline).await;
-        let is_new_connection = reused.is_none();
-
-        let mut result = match reused {
-            Some(result) => result,
-            None => Box::pin(self.connect_and_send(commands, deadline)).await,
-        };
+        let deadline = Deadline::after(Instant::now(), self.connector.timeout);
+        let result = self.send_before(commands, deadline).await;
         if has_too_long_replies(&result) {
-            result = Box::pin(self.send_without_long_replies(commands, deadline)).await.or(result);
-        }
-
-        if is_new_connection {
-            let failures = self.backoff.take().map_or(0, |backoff| backoff.failures) + 1;
-            if let Err(QueryFailure { reason, .. }) = &result {
-                self.backoff =
-                    Some(Backoff::new(failures, started, self.connector.max_backoff, reason.clone()));
-            }
+            return Box::pin(self.send_without_long_replies(commands, deadline)).await.or(result);
         }
         result
     }

@@ -148,18 +148,16 @@ async fn cancelled_query_closes_the_connection() {
 }
 
 #[tokio::test]
-async fn pauses_after_repeated_failures_to_connect() {
-    let node = FakeNode::healthy().fault(Fault::SilentClose).spawn().await;
-    let mut client = TestClient::new(node.target());
+async fn node_replies_to_the_first_query_after_repeated_failures_to_connect() {
+    for fault in [Fault::SilentClose, Fault::MaxClients] {
+        let node = FakeNode::healthy().fault(fault).spawn().await;
+        let mut client = TestClient::new(node.target());
+        for _ in 0..4 {
+            assert_ne!(kind(&client.query().await), "none");
+        }
 
-    client.query().await;
-    client.query().await;
-    assert_eq!(node.connections(), 4, "each attempt also tries a single PING");
+        node.clear_fault();
 
-    let replies = client.query().await;
-    assert_eq!((node.connections(), kind(&replies), replies.duration), (4, "connect", Duration::ZERO));
-
-    node.clear_fault();
-    tokio::time::sleep(Duration::from_millis(1050)).await;
-    assert_eq!(kind(&client.query().await), "none");
+        assert_eq!(kind(&client.query().await), "none");
+    }
 }

@@ -141,7 +141,7 @@ fn last_known_addresses_are_used_while_dns_fails() {
         for name in &served.names() {
             served.node(name).clear_fault();
         }
-        // After a refused connection the exporter waits before the next attempt.
+        // The fake nodes need a moment to listen again.
         while poll(&mut poller).await.view.count_reachable() < 6 {
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
