@@ -36,7 +36,7 @@ pub struct NodeSnapshot {
     pub target: Target,
     /// When the pipeline was sent.
     pub queried_at: MonotonicTime,
-    /// Time to the first byte of the first reply (PING, first in the pipeline) on an open connection; `None` without a reply.
+    /// Time to the first byte of a reply on an open connection; `None` without a reply. A server runs the whole pipeline before it replies.
     pub response_time: Option<Duration>,
     /// Time to the last reply.
     pub duration: Duration,

@@ -50,8 +50,8 @@ pub(super) static METRICS: &[Metric] = &[
     ),
     Metric::gauge(
         "node_response_seconds",
-        "Time from sending PING on an open connection to the first byte of the reply; an error also counts \
-         as a reply",
+        "Time from sending the commands of a poll on an open connection to the first byte of a reply, even of \
+         an error. A server runs these commands together, so a single command of a client is faster",
         Node(|snapshot| Some(snapshot.response_time?.as_secs_f64().into())),
     ),
     Metric::gauge(

@@ -1,5 +1,5 @@
 //! A node is slow to reply. Either many of its replies are much slower than usual (see `trackers::load`), or the time from sending
-//! PING on an open connection to the first byte of the reply exceeds the limit. The same thread serves the cluster bus, so peers
+//! the commands of a poll to the first byte of the reply exceeds the limit. The same thread serves the cluster bus, so peers
 //! soon flag a node as PFAIL that is slower than half of `cluster-node-timeout`.
 //!
 //! A node with clients is also slow if it stalls again and again: see `repeated_stalls`. Long stalls of a primary are left to
