@@ -278,13 +278,6 @@ impl NodeRequests {
         self.recent.as_ref().filter(|rates| rates.seconds >= MIN_LOAD_SECONDS).map(|rates| rates.total())
     }
 
-    /// Returns the failed requests per second in `rates`, plus the failing redirects. If the node has too few errors for a finding, only
-    /// the requests that it refused because of its state count as failed.
-    pub fn measure_counted_failures(&self, rates: &RequestRates) -> f64 {
-        let errors = if self.errors.is_some() { rates.failed() } else { rates.refused_by_state() };
-        errors + self.redirects.map_or(0.0, |redirects| redirects.rate)
-    }
-
     /// Whether applications suffer from errors that concern their requests or logins.
     pub fn has_notable_errors(&self) -> bool {
         self.errors.as_ref().is_some_and(|errors| errors.level > ErrorLevel::Tolerated)

@@ -5,6 +5,8 @@
 //! usual in that state, or if they have stopped for no visible reason, unless such shards usually get at most a tenth of all
 //! requests. If the nodes serve no slot at all, the share is 1, also for an idle cluster and right after a start of the exporter.
 //!
+//! Errors count as they occurred since the previous poll, so that the share follows a repair at once.
+//!
 //! While requests may time out, a share above 0 is a lower limit, and a share of 0 is unknown.
 
 use super::coverage::find_uncovered_slots;
@@ -14,7 +16,8 @@ use crate::checks::impact::{find_client_delays, find_rate_before_fault, measure_
 use crate::checks::prelude::*;
 use rce_cluster::model::cluster_view::find_duplicated_slots;
 use rce_cluster::model::impact::{Effect, Impact};
-use rce_trackers::requests::divide;
+use rce_cluster::model::node_snapshot::NodeSnapshot;
+use rce_trackers::requests::{RequestRates, divide};
 
 impl Context<'_> {
     /// What clients notice in the whole cluster, by effect. `None` if too few nodes replied to tell: without a majority of the
@@ -72,9 +75,8 @@ fn impact_with_failed_requests(
         let own = measure_failed_requests(context, owner, is_any_locked_out);
         let before = find_rate_before_fault(context, owner.requests).map_or(0.0, |before| before.likely);
         let before = owner.requests.stop.map_or(before, |stop| stop.before);
-        wanted += own
-            .zip(owner.requests.recent.as_ref())
-            .map_or(before, |(failed, rates)| failed + rates.successful);
+        wanted +=
+            own.zip(find_present_rates(owner)).map_or(before, |(failed, rates)| failed + rates.successful);
         failed += own.unwrap_or(0.0);
         unknown += if own.is_none() { before } else { 0.0 };
         is_known &= own.is_some();
@@ -83,8 +85,8 @@ fn impact_with_failed_requests(
     for replica in replicas {
         let is_served =
             context.view.primary_of(replica.member).is_some_and(|it| it.slots.is_disjoint(failing));
-        if is_served && let Some(rates) = &replica.requests.recent {
-            let own = replica.requests.measure_counted_failures(rates);
+        if is_served && let Some(rates) = find_present_rates(replica) {
+            let own = measure_counted_failures(context, replica, rates);
             wanted += own;
             wanted += rates.successful;
             failed += own;
@@ -114,9 +116,9 @@ fn measure_failed_requests(
     owner.member.info()?;
     let requests = owner.requests;
     let loses_requests = requests.loses_requests || find_wrong_address(context, owner.member).is_some();
-    let Some(rates) = &requests.recent else { return (!loses_requests).then_some(0.0) };
+    let Some(rates) = find_present_rates(owner) else { return (!loses_requests).then_some(0.0) };
 
-    let counted = requests.measure_counted_failures(rates);
+    let counted = measure_counted_failures(context, owner, rates);
     let before = find_rate_before_fault(context, requests).map(|before| before.likely);
     let before = before.filter(|before| rates.successful < before * context.limits.fallen_requests_ratio);
     // An application that cannot log in on one node may stop using the other nodes, so a drop there counts as failures, too.
@@ -133,6 +135,31 @@ fn measure_failed_requests(
         return Some(counted + rates.wrong_logins);
     }
     (counted > 0.0).then_some(counted)
+}
+
+/// Returns the rates of a node since its previous counts by command. A poll without such counts uses the rates of the last window.
+fn find_present_rates<'a>(node: &ServingNode<'a>) -> Option<&'a RequestRates> {
+    let recent = node.requests.recent.as_deref()?;
+    Some(node.requests.latest.as_deref().unwrap_or(recent))
+}
+
+/// Returns the failed requests per second in `rates`, plus the failing redirects. If the node has too few errors for a finding, only the
+/// requests that it refused because of its state count as failed.
+fn measure_counted_failures(context: &Context<'_>, node: &ServingNode<'_>, rates: &RequestRates) -> f64 {
+    let redirects = node.requests.redirects.map_or(0.0, |redirects| redirects.rate);
+    if have_errors_stopped(context, node.member) {
+        return redirects;
+    }
+
+    let errors = if node.requests.errors.is_some() { rates.failed() } else { rates.refused_by_state() };
+    errors + redirects
+}
+
+/// Whether a node has sent no error since its previous reply. Its rates can still have errors, because they may cover a longer time.
+fn have_errors_stopped(context: &Context<'_>, member: &Member) -> bool {
+    let Some(node) = context.replying_node(member.id) else { return false };
+    let count_errors = |snapshot: &NodeSnapshot| snapshot.error_counts.sum();
+    matches!(context.previous.growth_since_reset(node.index, node.snapshot, count_errors), Some((0, _)))
 }
 
 /// The maximum share of requests with an unknown outcome for which the failed share of the cluster is still reported, as a lower limit.

@@ -8,10 +8,10 @@ use rce_diagnosis::checks::find_client_delays;
 /// The effects on clients that are present now; `None` if it is not known whether there are any.
 pub(in crate::status) fn current_impacts(result: &PollResult) -> Option<impl Iterator<Item = &Impact>> {
     let mut all = result.impact.as_ref()?.iter();
-    // A primary refuses commands for some seconds after its start, and no check reports that. An impact without any finding is
+    // A node refuses commands for some seconds after its start, and no check reports that. An impact without any finding is
     // therefore shown only in the metrics.
     let has_finding = result.check_results.iter().any(|it| !it.state.findings().is_empty());
-    if !has_finding && all.clone().any(|it| it.slots_ratio > 0.0) {
+    if !has_finding && all.clone().any(Impact::is_present) {
         return None;
     }
     let present = all.clone().filter(|it| it.is_present());
@@ -34,9 +34,14 @@ fn describe_impact(result: &PollResult, impact: &Impact) -> String {
     impact.to_string()
 }
 
-/// The impact of a finding; `None` if it is the impact on the whole cluster, which is shown above all findings.
+/// The impact of a finding; `None` if it is the impact on the whole cluster, which is shown above all findings. Only the whole cluster
+/// has a share of failing commands, so that a reader never gets two.
 pub(in crate::status) fn find_own_impact(result: &PollResult, finding: &Finding) -> Option<Impact> {
-    finding
-        .impact
-        .filter(|own| !finding.carries_group && !result.impact.iter().flatten().any(|impact| impact == own))
+    let own = finding.impact?;
+    if finding.carries_group || result.impact.iter().flatten().any(|impact| *impact == own) {
+        return None;
+    }
+
+    let commands = if own.effect == Effect::CommandsFail { None } else { own.commands };
+    Some(Impact { commands, ..own })
 }

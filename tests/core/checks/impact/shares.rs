@@ -84,6 +84,18 @@ fn lost_shard_costs_the_commands_that_it_had_before() {
 }
 
 #[test]
+fn report_has_one_share_of_failing_commands_if_two_faults_overlap() {
+    let lost = without_full_coverage(lose_first_shard(under_load(15)));
+    let also_full = lost.info("m2", "errorstat_OOM", "count=1250");
+
+    let checked = judge_of_busy_cluster().poll(&also_full);
+
+    let report = check_report::render_text([&checked.0].into_iter());
+    assert_eq!(report.matches("% of commands fail").count(), 1, "{report}");
+    assert!(report.contains("The failing slots had 10 % of the commands before the fault."), "{report}");
+}
+
+#[test]
 fn all_commands_fail_if_the_nodes_require_full_coverage() {
     let checked = judge_of_busy_cluster().poll(&lose_first_shard(under_load(15)));
 

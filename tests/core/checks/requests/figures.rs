@@ -89,6 +89,29 @@ fn share_of_failing_commands_is_measured() {
 }
 
 #[test]
+fn share_is_zero_in_the_first_poll_after_a_repair() {
+    for code in ["OOM", "CLUSTERDOWN", "NOREPLICAS", "NOPERM"] {
+        let mut traffic = Traffic::after(&USUAL, 5);
+        let refused = traffic.poll(&[Ok("get", 70.0), Rejected("set", code, 30.0)], 8);
+        assert!(find_impact(&refused).is_present(), "{code}");
+
+        let repaired = traffic.poll(&USUAL, 1);
+
+        assert_eq!(find_impact(&repaired).commands_ratio(), Some(0.0), "{code}");
+    }
+}
+
+#[test]
+fn share_follows_a_partial_repair_in_the_next_poll() {
+    let mut traffic = Traffic::after(&USUAL, 5);
+    traffic.poll(&[Rejected("get", "CLUSTERDOWN", 70.0), Rejected("set", "OOM", 30.0)], 8);
+
+    let checked = traffic.poll(&[Ok("get", 70.0), Rejected("set", "OOM", 30.0)], 1);
+
+    assert_eq!(find_impact(&checked).to_string(), "30 % of commands fail (30.0/s)");
+}
+
+#[test]
 fn share_is_unknown_where_only_redirected_clients_fail() {
     let mut traffic = Traffic::after(&USUAL, 5);
     traffic.cluster = traffic.cluster.clone().setting("m2", "cluster-preferred-endpoint-type", "hostname");

@@ -88,7 +88,7 @@ fn killed_shard_is_named_with_the_reason_why_all_commands_fail() {
 
     let partial = judge_of_busy_cluster().poll(&without_full_coverage(lose_first_shard(under_load(15))));
     assert_eq!(headline(&partial), down);
-    assert!(verdict(&partial).contains("too. 10 % of commands fail."));
+    assert!(verdict(&partial).contains("too. The failing slots had 10 % of the commands before the fault."));
 }
 
 /// The cluster processes 1000 commands a second, and a full node refuses 250 more.
