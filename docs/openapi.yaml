@@ -480,7 +480,7 @@ components:
         started_at: { type: number, description: "The first poll with one of its findings, or the first short outage that a finding sums up." }
         start_known: { type: boolean, description: "False if the exporter had just started, so that the problem may be older." }
         ended_at: { type: [number, "null"], description: "The first poll without its findings. It is null while one is open, also after a relapse." }
-        end_known: { type: [boolean, "null"], description: "False if it ended while the exporter was away. Then `ended_at` is the last poll with a finding." }
+        end_known: { type: [boolean, "null"], description: "False if it ended in a time of `exporter_away`. Then `ended_at` is the last poll with a finding." }
         first_alert:
           type: [object, "null"]
           description: Null only in `incidents_without_alert`.
@@ -511,7 +511,7 @@ components:
             counted_errors: { type: integer, description: The errors that servers have counted. A request that a client repeats has several. }
             estimated:
               type: object
-              description: The limits of the requests that no server has counted.
+              description: The limits of the requests that hung, or went to slots without service. Some of them may have got one of the `counted_errors`.
               required: [at_least, at_most]
               properties: { at_least: { type: integer }, at_most: { type: [integer, "null"] } }
             reasons_for_limits:
@@ -540,6 +540,7 @@ components:
         lost_writes: { type: [integer, "null"], description: "The lowest number of write commands that former primaries have lost. It is null if no loss is proven." }
         exporter_away:
           type: array
+          description: The times of which the record has no polls. After a crash, `from` is the last saved poll, and the exporter may have stopped later.
           items: { type: object, required: [from, until], properties: { from: { type: number }, until: { type: number } } }
         not_observed:
           type: array

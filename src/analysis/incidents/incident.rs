@@ -121,7 +121,7 @@ pub struct Incident {
     pub events: Timeline,
     #[serde(default)]
     pub follow_ups: FollowUps,
-    /// The times in which the exporter did not poll.
+    /// The times of which the record has no polls. After a crash of the exporter, such a time begins at the last save.
     pub absences: Vec<Period>,
     /// Whether the incident ended too long ago for a relapse, so that no finding can join it.
     pub(super) is_final: bool,

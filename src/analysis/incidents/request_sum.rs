@@ -30,8 +30,11 @@ pub struct RequestSum {
     pub least: f64,
     likely: f64,
     pub(super) most: f64,
-    /// The errors that servers have counted.
-    pub counted: f64,
+    /// The errors that servers have counted, without those whose requests are estimated instead.
+    pub(super) counted: f64,
+    /// All errors that servers have counted. Records of versions before 0.12.0 have only `counted`.
+    #[serde(default)]
+    errors: f64,
     /// The errors in `counted` that may belong to the same request as another error.
     #[serde(default)]
     pub(crate) repeats: f64,
@@ -61,6 +64,11 @@ impl RequestSum {
         is_close.then_some(self.likely)
     }
 
+    /// The number of errors that servers have counted. A request that a client repeats has several.
+    pub fn count_errors(&self) -> u64 {
+        self.errors.max(self.counted).round() as u64
+    }
+
     /// The upper limit; `None` if there is none.
     pub fn most(&self) -> Option<f64> {
         (!self.is_incomplete && !self.has_unlimited_timeouts).then_some(self.most)
@@ -71,7 +79,7 @@ impl RequestSum {
         self.is_incomplete || self.likely >= 1.0 || self.counted >= 1.0
     }
 
-    /// The lower and the upper limit of the failed requests that no server has counted.
+    /// The lower and the upper limit of the failed requests that are estimated.
     pub fn limit_estimate(&self) -> (f64, Option<f64>) {
         let least = self.least - self.counted + self.repeats;
         (least.max(0.0), self.most().map(|most| (most - self.counted).max(0.0)))
@@ -89,6 +97,7 @@ impl RequestSum {
     pub(super) fn add_failed(&mut self, failed: &FailedRequests) {
         let distinct = failed.counted - failed.repeats;
         self.counted += failed.counted;
+        self.errors += failed.errors;
         self.repeats += failed.repeats;
         self.least += distinct + failed.certain;
         self.likely += distinct + failed.missing;

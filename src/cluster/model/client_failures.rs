@@ -83,8 +83,11 @@ pub struct FailedRequests {
     /// The part of `rate` that consists of reads which replicas refuse during a restart.
     #[serde(default)]
     pub passing_rate: f64,
-    /// The errors that servers have counted.
+    /// The errors that servers have counted, without those whose requests are estimated instead.
     pub counted: f64,
+    /// All errors that servers have counted, such as the `CLUSTERDOWN` replies during an outage.
+    #[serde(default)]
+    pub errors: f64,
     /// The number of errors in `counted` that may be duplicates, because one request can cause several errors.
     #[serde(default)]
     pub repeats: f64,

@@ -43,6 +43,7 @@ pub fn measure_failures(context: &Context<'_>) -> Option<ClientFailures> {
     for replica in &replicas {
         add_replica(context, &mut all, replica, replica.member.primary.is_some_and(|id| down.contains(&id)));
     }
+    all.failed.errors += owners.iter().chain(&replicas).map(counted::count_errors).sum::<f64>();
     add_past_gaps(context, &mut all, &owners);
     add_stalls(context, &mut all, &owners);
 

@@ -61,7 +61,7 @@ pub(super) fn incident_to_json(incident: &Incident, status: &ClusterStatus<'_>) 
             "at_least": harm.requests.least.round() as u64,
             "at_most": round_upper_limit(harm.requests.most()),
             "basis": requests_basis.as_str(),
-            "counted_errors": harm.requests.counted.round() as u64,
+            "counted_errors": harm.requests.count_errors(),
             "estimated": {
                 "at_least": least_estimate.round() as u64,
                 "at_most": round_upper_limit(most_estimate),

@@ -1,8 +1,9 @@
 //! The figures in the record of an incident.
 
+use rce_output::status::render_incident_markdown;
 use serde_json::{Value as Json, json};
 
-use super::{Each, Shop, USUAL, find_only_incident, list_incidents, to_seconds};
+use super::{Each, Shop, USUAL, find_only_incident, list_incidents, to_seconds, to_status};
 use crate::checks::polls::on_all;
 use crate::checks::requests::traffic::Traffic;
 use crate::checks::timeline::{failed, restarted};
@@ -11,6 +12,36 @@ use crate::common::simulated_cluster::Cluster;
 
 fn find_affected(incident: &Json) -> [f64; 2] {
     ["from", "until"].map(|key| to_seconds(&incident["clients_affected"][key]))
+}
+
+fn render_record(checked: &CheckedPoll) -> String {
+    render_incident_markdown(&to_status(checked), &checked.0.incidents[0])
+}
+
+#[test]
+fn record_has_the_errors_that_servers_counted_in_an_estimated_outage() {
+    let mut shop = Shop::open();
+
+    shop.lose_cluster(12);
+    let checked = shop.serve(8);
+
+    // Two shards refuse 200 commands a second for a minute, and three would have served 100 each.
+    let requests = &find_only_incident(&checked)["failed_requests"];
+    assert_eq!(requests["counted_errors"], 24_000);
+    assert_eq!(requests["count"], 18_000);
+    assert!(render_record(&checked).contains("Servers counted 24,000 errors."));
+}
+
+#[test]
+fn record_does_not_know_when_in_its_gap_the_exporter_stopped() {
+    let mut shop = Shop::open();
+
+    shop.lose_shard(12);
+    shop.traffic.timeline.restart(3600);
+    let record = render_record(&shop.serve(5));
+
+    assert!(record.contains("The exporter was away for all or part of that time."), "{record}");
+    assert!(!record.contains("while the exporter was away"), "{record}");
 }
 
 #[test]

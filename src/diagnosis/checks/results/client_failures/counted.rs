@@ -52,6 +52,12 @@ pub(super) fn add_errors(context: &Context<'_>, all: &mut ClientFailures, node: 
     all.is_confirmed |= refused > 0.0 || requests.has_notable_errors();
 }
 
+/// Counts the unusual errors that a node has sent to applications since its previous reply, without redirects.
+pub(super) fn count_errors(node: &ServingNode<'_>) -> f64 {
+    let Some(latest) = &node.requests.latest else { return 0.0 };
+    (latest.refused_by_state() + measure_new_errors(node.requests, latest)) * latest.seconds
+}
+
 /// Detects that clients repeat their failed requests: there are far more errors than missing successful requests. For example, if the
 /// successful requests fall from 1000 to 800 per second and there are 1000 errors per second, each failed request was sent about five
 /// times. Returns the share of the errors that are certainly different requests, or `None` without such repetitions.
@@ -87,6 +93,7 @@ fn add_redirects(
 
     let distinct = if redirects.code == TRYAGAIN { limit_try_again(context, node, redirects) } else { 1.0 };
     all.failed.add_counted(redirects.rate, redirects.seconds, distinct);
+    all.failed.errors += redirects.rate * redirects.seconds + redirects.earlier;
     all.failed.margin += redirects.doubtful;
     if redirects.earlier > 0.0 {
         all.failed.counted += redirects.earlier;

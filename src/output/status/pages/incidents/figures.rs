@@ -2,12 +2,19 @@
 
 use itertools::Itertools;
 
-use rce_analysis::incidents::{Basis, Incident, Timeline};
+use rce_analysis::incidents::{Basis, Incident, Period, Timeline};
 use rce_cluster::model::formats::{format_exact_duration, format_percent, format_with_commas};
 use rce_cluster::model::plural::{choose_form, format_count_with};
 use rce_cluster::model::time::WallClock;
 
 const UNKNOWN: &str = "Unknown.";
+
+const ESTIMATED_PART: &str =
+    "Requests that hung, or went to slots without service, are estimated from the rate before the fault.";
+
+/// Explains a gap in the polls of a record. After a crash, the gap begins at the last save, and nothing shows when the exporter stopped.
+const GAP_CAUSE: &str =
+    "The exporter was away for all or part of that time. A crash also loses the polls since the last save.";
 
 /// Returns the name and the value of each figure.
 pub(super) fn list_figures(incident: &Incident, clock: WallClock) -> Vec<(&'static str, String)> {
@@ -19,7 +26,7 @@ pub(super) fn list_figures(incident: &Incident, clock: WallClock) -> Vec<(&'stat
     };
     let end = match incident.ended_at {
         Some(end) if incident.is_end_known => time(end),
-        Some(end) => format!("After {}, while the exporter was away.", time(end)),
+        Some(end) => format!("After {}, in a gap of the record.", time(end)),
         None => "It is still going on.".to_owned(),
     };
     let alert = incident.first_alert.as_ref();
@@ -38,13 +45,13 @@ pub(super) fn list_figures(incident: &Incident, clock: WallClock) -> Vec<(&'stat
         ("Lost keys", describe_keys(incident)),
     ];
 
-    for (name, periods) in
-        [("Exporter away", &incident.absences), ("Not observed", &incident.harm.unobserved)]
-    {
-        let times = periods.iter().map(|period| incident.describe_period(*period, clock)).join("; ");
-        if !times.is_empty() {
-            figures.push((name, times));
-        }
+    let list_times =
+        |periods: &[Period]| periods.iter().map(|period| incident.describe_period(*period, clock)).join("; ");
+    if !incident.absences.is_empty() {
+        figures.push(("Gap in the record", format!("{}. {GAP_CAUSE}", list_times(&incident.absences))));
+    }
+    if !incident.harm.unobserved.is_empty() {
+        figures.push(("Not observed", list_times(&incident.harm.unobserved)));
     }
     figures
 }
@@ -96,7 +103,7 @@ fn describe_peak(incident: &Incident) -> String {
 
 fn describe_requests(incident: &Incident) -> String {
     let sum = &incident.harm.requests;
-    let errors = sum.counted.round() as u64;
+    let errors = sum.count_errors();
     let counted = format!("{} {}", format_with_commas(errors), choose_form(errors, "error", "errors"));
     let total = match (incident.find_basis_of_requests(), incident.describe_failed_requests()) {
         (Basis::Measured, Some(count)) => return format!("{count} (measured)."),
@@ -106,12 +113,11 @@ fn describe_requests(incident: &Incident) -> String {
     };
 
     let (_, most_estimated) = sum.limit_estimate();
-    let has_counted_part = sum.counted >= 1.0;
     let has_estimated_part = most_estimated.is_none_or(|most| most >= 1.0);
-    let parts = if !has_counted_part {
-        "No server counted them, so they are estimated from the rate before the fault.".to_owned()
+    let parts = if errors == 0 {
+        "They are estimated from the rate before the fault.".to_owned()
     } else if has_estimated_part {
-        format!("Servers counted {counted}. The rest is estimated from the rate before the fault.")
+        format!("Servers counted {counted}. {ESTIMATED_PART}")
     } else {
         format!("Servers counted {counted}.")
     };
