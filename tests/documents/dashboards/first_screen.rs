@@ -136,6 +136,30 @@ fn no_failing_command_is_green_only_without_other_harm() {
 }
 
 #[test]
+fn time_until_full_is_the_earliest_forecast_of_memory() {
+    let input = [
+        series("node_memory_used_bytes", "redis_node='n'", 500),
+        series("node_full_in_seconds", "redis_node='n',resource='backlog'", 60),
+        series("node_full_in_seconds", "redis_node='n',resource='memory'", 7200),
+        series("node_full_in_seconds", "redis_node='n',resource='host_memory'", 3600),
+    ];
+
+    for at in
+        ["cluster: Time until full A", "node: Time until full A", "fleet: Clusters, worst first Until full"]
+    {
+        assert_rows(at, &input, &[("", 3600.0)]);
+        assert_rows(at, &input[..2], &[("", -1.0)]);
+        assert_rows(at, &[series("up", "", 0)], &[]);
+    }
+}
+
+#[test]
+fn one_group_of_nodes_is_no_partition() {
+    let states = &find_panel("cluster: Network partitions").options("mappings")[0][0]["options"];
+    assert_eq!(states["1"]["text"], "none seen");
+}
+
+#[test]
 fn spare_votes_are_green_only_if_there_are_any() {
     let thresholds = find_panel("cluster: Spare votes").options("thresholds")[0];
     assert_eq!(thresholds["steps"][1], json!({ "color": "green", "value": 1 }));

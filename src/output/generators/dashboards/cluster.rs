@@ -177,6 +177,7 @@ fn list_totals() -> Vec<Panel> {
             )
             .query(max(ALL, MEMORY_USAGE))
             .runbooks(&["memory_exhaustion"]),
+        build_time_until_full(),
     ]
 }
 
@@ -272,12 +273,12 @@ fn list_state() -> Vec<Panel> {
             .query("max(@voting_primaries_reachable - @quorum_size)")
             .runbooks(&["quorum_lost", "node_failed"])
             .width(3),
-        tile("Partitions", COUNT.warn_from(2.0, "orange"))
-            .about("Groups of nodes that reach each other. 1: no partition.")
+        tile("Network partitions", PARTITIONS)
+            .about("Number of groups into which the nodes are split. The nodes of a group reach each other.")
             .query("max(@partitions)")
             .runbooks(&["partitioned", "view_incomplete"])
             .width(3),
-        tile("Slot maps", COUNT.warn_from(2.0, "orange"))
+        tile("Distinct slot maps", COUNT.warn_from(2.0, "orange"))
             .about("Different slot maps among the nodes that reply. 1: all agree.")
             .query("max(@slot_maps)")
             .runbooks(&["slot_maps_disagree", "view_incomplete"])

@@ -116,8 +116,8 @@ pub(super) fn list_topology() -> Vec<Panel> {
                 "Distinct slot maps, and groups of nodes that reach each other. Both are 1 in a healthy \
                  cluster.",
             )
-            .series("slot maps", peak(ALL, "@slot_maps"))
-            .series("partitions", peak(ALL, "@partitions"))
+            .series("distinct slot maps", peak(ALL, "@slot_maps"))
+            .series("groups of nodes", peak(ALL, "@partitions"))
             .runbooks(&["slot_maps_disagree", "partitioned"]),
         graph("Nodes flagged by peers", COUNT)
             .about(

@@ -96,7 +96,8 @@ fn build_cluster_table() -> Panel {
             "*Failing*: the share of the requests that fail, or else whether requests are delayed or at \
              risk. *Uncovered* and *Conflicts* count slots. *Lag*, *Fragmentation*, *Gossip* and *Memory* \
              show the worst node. *Of limit*: the gossip of that node as a share of the rate from which a \
-             check fires. *Failovers*: their number in the time range. *Unknown*: the number of checks \
+             check fires. *Until full*: the earliest forecast of full memory. \
+             *Failovers*: their number in the time range. *Unknown*: the number of checks \
              without a result. *Last poll*: its age, which is orange above 120 s.",
         )
         .column("Verdict", 135, VERDICT, format!("{} or {VERDICT_UNKNOWN} * {KNOWN}", find_verdict(SCOPE)))
@@ -119,14 +120,9 @@ fn build_cluster_table() -> Panel {
         )
         .column("Conflicts", 85, COUNT.warn_from(1.0, "red"), max(CLUSTER, "@slots_contested"))
         .column("Nodes down", 105, COUNT.warn_from(1.0, "orange"), min(CLUSTER, "@nodes_down"))
-        .column("Partitions", 90, COUNT.warn_from(2.0, "orange"), max(CLUSTER, "@partitions"))
+        .column("Partitions", 95, PARTITIONS, max(CLUSTER, "@partitions"))
         .column("Memory", 80, PERCENT.decimals(0), max(CLUSTER, MEMORY_USAGE))
-        .column(
-            "Requests",
-            100,
-            RATE.decimals(0),
-            sum(CLUSTER, present_rate("redis_cluster, redis_node", "@node_requests_total")),
-        )
+        .column("Until full", 100, TIME_UNTIL_FULL, find_time_until_full(CLUSTER))
         .column("Failovers", 90, COUNT, count_failovers())
         .column("Unknown", 85, COUNT, sum(CLUSTER, min("redis_cluster, check", "@check_unknown")))
         .column("Last poll", 85, POLL_AGE, LAST_POLL)

@@ -60,10 +60,11 @@ fn list_first_screen() -> Vec<Panel> {
             .query(max(ALL, MEMORY_USAGE))
             .runbooks(&["memory_exhaustion"])
             .width(3),
+        build_time_until_full().width(3),
         tile("Response time", RESPONSE_TIME)
             .about(
-                "Time until the first reply on an open connection. A reply that takes longer than \
-                 `poll.timeout` is not shown.",
+                "Time until the reply to the commands of a poll. A single command of a client is faster. A \
+                 reply that takes longer than `poll.timeout` is not shown.",
             )
             .query("max(@node_response_seconds)")
             .runbooks(&["node_slow"])

@@ -1,6 +1,7 @@
 //! The panels that several dashboards have. Each dashboard adds its own queries.
 
 use super::panel::*;
+use super::queries::{ALL, max, min};
 use super::style::*;
 
 /// The query for the firing checks that no other check explains. It leaves out consequences, whose label `position` contains a dot.
@@ -12,6 +13,24 @@ pub(super) fn start_problem_table(title: &'static str, height: usize) -> Panel {
         .label("Severity", 95, PRIORITY, "severity")
         .sort_by(&["Severity"])
         .if_empty("No exporter reports a problem. If the tiles above are unknown, problems can go unnoticed.")
+}
+
+/// The query for the earliest forecast of full memory, for the style `TIME_UNTIL_FULL`. It has no result if no node reports its memory.
+pub(super) fn find_time_until_full(by: &str) -> String {
+    let forecast = min(by, r#"@node_full_in_seconds{resource=~"memory|host_memory"}"#);
+    let has_memory = max(by, "@node_memory_used_bytes > bool 0");
+    format!("{forecast}\nor -1 * {has_memory}")
+}
+
+pub(super) fn build_time_until_full() -> Panel {
+    tile("Time until full", TIME_UNTIL_FULL)
+        .about(
+            "Time until memory reaches maxmemory, or the memory of the host, if the present growth \
+             continues. *No forecast*: the growth is not steady, the limit is far away or reached already, \
+             or the exporter has too little history.",
+        )
+        .query(find_time_until_full(ALL))
+        .runbooks(&["full_within_hours", "full_within_days"])
 }
 
 /// Completes a panel of the replication lag: draws each replica's limit from the query `limits`, and links to the runbooks.
@@ -49,8 +68,9 @@ pub(super) fn finish_fragmentation(panel: Panel) -> Panel {
 pub(super) fn start_response_time() -> Panel {
     graph("Response time and stalls", SECONDS)
         .about(
-            "Lines: time until the first reply of a poll. Dots: mean length of the stalls around that \
-             time, also between polls. A reply that takes longer than `poll.timeout` has no line.",
+            "Lines: time until the reply to the commands of a poll. A single command of a client is \
+             faster. Dots: mean length of the stalls around that time, also between polls. A reply \
+             that takes longer than `poll.timeout` has no line.",
         )
         .runbooks(&["node_slow"])
 }
