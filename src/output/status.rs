@@ -83,8 +83,9 @@ impl ClusterStatus<'_> {
         }
     }
 
-    /// Seconds after which the page of the cluster should be refreshed: the time between polls, at least one second.
+    /// Seconds after which the page of the cluster should be refreshed: the time between polls, but one to five seconds. So
+    /// the ages on the page go on between rare polls.
     fn refresh_seconds(&self) -> Option<f64> {
-        self.result.map(|result| result.interval.as_secs_f64().max(1.0))
+        self.result.map(|result| result.interval.as_secs_f64().clamp(1.0, 5.0))
     }
 }

@@ -73,8 +73,8 @@ impl Page<'_> {
                                 span aria-current="page" { (render_name(crumb)) }
                             }
                         }
-                        p #freshness role="status" {}
                     }
+                    p #freshness role="status" {}
                     main #main tabindex="-1" data-refresh=[self.refresh_seconds] { (self.content) }
                     footer {
                         "redis-cluster-exporter " (env!("CARGO_PKG_VERSION"))
@@ -129,7 +129,7 @@ pub(super) fn render_name(text: &str) -> Markup {
 pub(super) fn render_time_ago(at: MonotonicTime, now: Now) -> Markup {
     let age = now.monotonic.seconds_since(at).max(0.0);
     let utc = now.to_wall_time(at).to_rfc3339();
-    html! { time datetime=(utc) title=(utc) { (format_seconds(age)) " ago" } }
+    html! { time.ago datetime=(utc) title=(utc) { (format_seconds(age)) " ago" } }
 }
 
 /// Renders how long something has lasted: `for 5 s`, with its start in UTC as tooltip.

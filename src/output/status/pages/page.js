@@ -4,6 +4,7 @@
 document.documentElement.classList.add("js");
 const main = document.getElementById("main");
 const freshness = document.getElementById("freshness");
+const icon = document.querySelector("link[rel=icon]");
 const refreshSeconds = Number(main.dataset.refresh);
 
 /** Milliseconds after a press in which nothing on the page moves, so that the click ends on the element where it began. */
@@ -15,18 +16,21 @@ const sleep = (ms) => new Promise((done) => setTimeout(done, ms));
 /** Whether one node is the newer state of the other. */
 const isSame = (old, fresh) => old.nodeName === fresh.nodeName && old.id === fresh.id;
 
-/** Whether an element shows something of the user: selected text that may be about to be copied, or the result of an action. */
-function isInUse(old, fresh) {
-  if (old.dataset.copy) return old.dataset.copy === fresh.dataset.copy;
+/** Changes a text. A selected part of it stays selected if the new text has that part, too. */
+function updateText(node, text) {
   const selection = document.getSelection();
-  return old.id === "slot-info" || (old.parentNode === main && !selection.isCollapsed && selection.containsNode(old, true));
+  const selected = selection.anchorNode === node && selection.focusNode === node ? selection.toString() : "";
+  node.data = text;
+  const start = text.indexOf(selected);
+  if (selected && start >= 0) selection.setBaseAndExtent(node, start, node, start + selected.length);
 }
 
 /** Changes a node in place. Its elements stay, and with them clicks under way, the focus, unfolded details and scroll positions. */
 function updateNode(old, fresh) {
   if (old.isEqualNode(fresh)) return;
-  if (old.nodeType === Node.TEXT_NODE) return void (old.data = fresh.data);
-  if (isInUse(old, fresh)) return;
+  if (old.nodeType === Node.TEXT_NODE) return updateText(old, fresh.data);
+  // A copy button keeps its label "Copied".
+  if (old.dataset.copy && old.dataset.copy === fresh.dataset.copy) return;
   for (const name of new Set([...old.getAttributeNames(), ...fresh.getAttributeNames()])) {
     const value = fresh.getAttribute(name);
     if (name === "open" || value === old.getAttribute(name)) continue;
@@ -49,33 +53,70 @@ function updateChildren(old, fresh) {
   for (const node of unused) node.remove();
 }
 
-/** Shows a newly received page. */
+const listUnfolded = (page) => [...page.querySelectorAll("details[id][open]")].map((details) => details.id);
+
+/** The ids of the details that the exporter has last sent unfolded. The reader may have folded them since. */
+let sentUnfolded = listUnfolded(document);
+
+/** Shows a newly received page. Details that begin to need attention unfold once, and nothing folds. */
 function updatePage(text) {
   const page = new DOMParser().parseFromString(text, "text/html");
+  const unfolded = listUnfolded(page);
   updateChildren(main, page.getElementById("main"));
+  for (const id of unfolded) if (!sentUnfolded.includes(id)) document.getElementById(id).open = true;
+  sentUnfolded = unfolded;
+
+  showSlots(document.querySelector(".map path:hover"));
   document.title = page.title;
-  document.querySelector("link[rel=icon]").href = page.querySelector("link[rel=icon]").href;
+  icon.href = page.querySelector("link[rel=icon]").href;
 }
 
-/** Shows a warning in the header that the page is out of date; an empty text removes it. */
-function showFreshness(text) {
-  if (freshness.textContent !== text) freshness.textContent = text;
-  freshness.classList.toggle("bad", text !== "");
+/** Formats a time in RFC 3339 as `2026-11-22 17:51:29 UTC`. */
+const formatTime = (time) => time.slice(0, 19).replace("T", " ") + " UTC";
+
+/** Makes all verdicts unknown, and replaces the ages by times. The next received page undoes that. */
+function markAsOutdated() {
+  const name = document.querySelector("header nav > :last-child").textContent;
+  const colour = getComputedStyle(main).getPropertyValue("--unknown");
+  document.title = "unknown · " + name;
+  icon.href = icon.href.replace(/%23\w{6}/, encodeURIComponent(colour));
+
+  for (const badge of main.querySelectorAll("h1 > .badge, .clusters td > .badge")) {
+    badge.className = "badge unknown";
+    badge.textContent = "unknown";
+  }
+  for (const age of main.querySelectorAll("time.ago")) age.textContent = formatTime(age.dateTime);
+
+  const heading = main.querySelector("h1");
+  const remark = document.createElement("p");
+  remark.id = "last-known";
+  remark.textContent = "The rest of this page is the last known state.";
+  heading.replaceChildren(heading.querySelector(".badge"), " " + name);
+  heading.after(remark);
+  heading.closest(".verdict").className = "verdict unknown";
 }
 
 let lastRefresh = new Date();
+
+/** Shows a warning that the page is out of date, with its reason. */
+function showFailure(reason) {
+  if (!document.getElementById("last-known")) markAsOutdated();
+  const warning = `Not refreshed since ${formatTime(lastRefresh.toISOString())}: the exporter ${reason}.`;
+  if (freshness.textContent !== warning) freshness.textContent = warning;
+}
+
+/** Loads the page again. A hidden tab does that, too, because its title and its icon show the verdict. */
 async function refresh() {
-  if (document.hidden) return;
   try {
     const response = await fetch(location.pathname + location.search, { headers: { accept: "text/html" }, signal: AbortSignal.timeout(10000) });
-    if (!response.ok) throw new Error("HTTP status " + response.status);
+    if (!response.ok) return showFailure("replies with HTTP status " + response.status);
     const text = await response.text();
     while (performance.now() - pressedAt < CLICK_MS) await sleep(CLICK_MS / 4);
     updatePage(text);
     lastRefresh = new Date();
-    showFreshness("");
-  } catch (error) {
-    showFreshness("Not refreshed since " + lastRefresh.toLocaleTimeString() + ": " + error.message);
+    freshness.textContent = "";
+  } catch {
+    showFailure("does not reply");
   }
 }
 
@@ -114,11 +155,13 @@ document.addEventListener("click", async (event) => {
   setTimeout(() => (label.data = "Copy"), 2000);
 });
 
-document.addEventListener("pointerover", (event) => {
-  const tooltip = event.target.closest?.(".map path")?.querySelector("title");
+/** Names the slots of an area of the map below the map. */
+function showSlots(area) {
+  const tooltip = area?.querySelector("title");
   const info = document.getElementById("slot-info");
   if (tooltip && info) info.textContent = tooltip.textContent;
-});
+}
+document.addEventListener("pointerover", (event) => showSlots(event.target.closest?.(".map path")));
 
 /** Unfolds the details around the element that the URL fragment names, and scrolls to it. */
 function unfoldTarget() {
