@@ -4,6 +4,8 @@
 mod chart;
 mod marks;
 
+use std::cmp::Reverse;
+
 use maud::{Markup, html};
 
 use super::html::{render_badge, render_name, truncate};
@@ -35,6 +37,9 @@ const FOLDED_RESOLUTION: usize = 4;
 /// The share of failed requests from which a shard counts as failing when the rows are sorted.
 const NOTABLE_FAILED_RATIO: f64 = 0.01;
 
+/// Requests per second below which differences between the shards are noise.
+const NOTABLE_REQUESTS: f64 = 10.0;
+
 /// Renders the section; nothing if no shard has slots.
 pub(super) fn render_section(result: &PollResult, shards: &[Shard], api: &str, now: Now) -> Markup {
     let steps = result.history.shard_series.count_steps().next_multiple_of(GROWTH_STEPS);
@@ -47,7 +52,10 @@ pub(super) fn render_section(result: &PollResult, shards: &[Shard], api: &str, n
     let find_severity = |row: &ShardRow<'_>| severities.get(&*row.shard.name).copied();
     let is_large = rows.len() > MAX_PLAIN_ROWS;
     if is_large {
-        rows.sort_by_cached_key(|row| (find_severity(row).unwrap_or(Severity::P3), rank(row)));
+        let traffic = Traffic::from_rows(&rows);
+        rows.sort_by_cached_key(|row| {
+            (find_severity(row).unwrap_or(Severity::P3), Reverse(Rank::new(row, &traffic)))
+        });
     }
 
     let table = Table { scales: find_scales(&rows), marks: Marks::new(result, shards, steps) };
@@ -77,15 +85,51 @@ pub(super) fn render_section(result: &PollResult, shards: &[Shard], api: &str, n
     }
 }
 
-/// A key that sorts failing shards first, and then the busy ones. The peaks of the charts decide, so that rows seldom move.
-fn rank(row: &ShardRow<'_>) -> impl Ord + use<> {
-    let peak = |figure| Point::find_peak(&row.points, figure).unwrap_or(0.0);
-    let failed_peak = peak(Figure::Failed);
-    let failed = if failed_peak >= NOTABLE_FAILED_RATIO { failed_peak } else { 0.0 };
-    let fails_now = row.latest.get(Figure::Failed).is_some_and(|ratio| ratio >= NOTABLE_FAILED_RATIO);
+/// The present requests per second of the shards. Both values are at least [`NOTABLE_REQUESTS`].
+struct Traffic {
+    total: f64,
+    highest: f64,
+}
 
-    let tenths = |ratio: f64| (ratio * 10.0).round() as u64;
-    std::cmp::Reverse((fails_now, tenths(peak(Figure::Busy).max(failed)), peak(Figure::Requests) as u64))
+impl Traffic {
+    fn from_rows(rows: &[ShardRow<'_>]) -> Self {
+        let rates = rows.iter().filter_map(|row| row.latest.get(Figure::Requests));
+        Self {
+            total: rates.clone().sum::<f64>().max(NOTABLE_REQUESTS),
+            highest: rates.fold(NOTABLE_REQUESTS, f64::max),
+        }
+    }
+}
+
+/// How remarkable a shard is; earlier fields count more. The present decides, in coarse steps, so that rows seldom move. The peaks of
+/// the charts only order shards that are alike now.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Rank {
+    is_failing: bool,
+    /// The busy share or the share of all requests, whichever is higher.
+    load_tenths: u8,
+    /// The requests as a share of those of the shard with the most. Among 100 shards, even a hot shard has less than a tenth of all.
+    request_quarters: u8,
+    /// The highest busy share or failed share in the charts.
+    peak_tenths: u8,
+    peak_requests: u64,
+}
+
+impl Rank {
+    fn new(row: &ShardRow<'_>, traffic: &Traffic) -> Self {
+        let latest = |figure| row.latest.get(figure).unwrap_or(0.0);
+        let peak = |figure| Point::find_peak(&row.points, figure).unwrap_or(0.0);
+        let tenths = |ratio: f64| (ratio * 10.0).round() as u8;
+        let requests = latest(Figure::Requests);
+
+        Self {
+            is_failing: row.latest.is_up() == Some(false) || latest(Figure::Failed) >= NOTABLE_FAILED_RATIO,
+            load_tenths: tenths(latest(Figure::Busy).max(requests / traffic.total)),
+            request_quarters: (requests / traffic.highest * 4.0).round() as u8,
+            peak_tenths: tenths(peak(Figure::Busy).max(peak(Figure::Failed))),
+            peak_requests: peak(Figure::Requests) as u64,
+        }
+    }
 }
 
 /// The value at the top of the charts of each figure. All shards have the same scale, so that a hot shard stands out. Each scale
@@ -94,7 +138,7 @@ fn find_scales(rows: &[ShardRow<'_>]) -> [f64; Figure::ALL.len()] {
     Figure::ALL.map(|figure| {
         let peaks = rows.iter().filter_map(|row| Point::find_peak(&row.points, figure));
         match figure {
-            Figure::Requests => round_up(peaks.fold(10.0, f64::max)),
+            Figure::Requests => round_up(peaks.fold(NOTABLE_REQUESTS, f64::max)),
             Figure::Failed => round_up(peaks.fold(0.05, f64::max)),
             Figure::Response => round_up(peaks.fold(0.01, f64::max)),
             Figure::Busy => 1.0,
