@@ -77,6 +77,8 @@ pub(super) struct CommandReading {
     pub(super) counters: Counters,
     /// Seconds that the last fork took.
     pub(super) fork_seconds: f64,
+    /// How many reads of watched keys the node has run for this exporter.
+    pub(super) own_reads: u64,
     counts: Arc<CommandCounts>,
 }
 
@@ -145,6 +147,7 @@ impl CommandReading {
             reading,
             counters: Counters(Counter::ALL.map(|field| snapshot.unsigned(field).unwrap_or(0))),
             fork_seconds: snapshot.unsigned("latest_fork_usec").unwrap_or(0) as f64 / 1e6,
+            own_reads: snapshot.own_reads.map_or(0, |reads| reads.succeeded + reads.failed),
             counts: Arc::clone(counts),
         })
     }

@@ -9,6 +9,7 @@
 use super::busy_time::{Calls, CommandReading, Counter};
 use super::facts::{Activity, CommandTime, TimeUse, Traffic};
 use crate::counters::Span;
+use rce_cluster::model::watched_keys::key_commands::KeyCommand;
 
 /// This constant and the next ones are the rough costs of one piece of work, in microseconds.
 const PER_EVICTED_KEY: f64 = 2.5;
@@ -40,7 +41,8 @@ pub(super) fn measure_time_use(now: &CommandReading, earlier: &CommandReading, s
 
     let calls = now.list_calls_since(earlier, span);
     let busy = now.reading.measure_busy_since(&earlier.reading, span).unwrap_or_default();
-    let mut time = TimeUse { busy, traffic, commands: list_longest(&calls, seconds), ..TimeUse::default() };
+    let longest = list_longest(&calls, seconds, count_key_reads(&calls, now, earlier));
+    let mut time = TimeUse { busy, traffic, commands: longest, ..TimeUse::default() };
 
     // The time of a command that starts a child process includes its fork. So the shares can overlap, and their sum is capped at 1.
     let forks = rate(Counter::Forks) * now.fork_seconds;
@@ -59,9 +61,24 @@ pub(super) fn measure_time_use(now: &CommandReading, earlier: &CommandReading, s
     time
 }
 
-fn list_longest(calls: &[Calls<'_>], seconds: f64) -> Vec<CommandTime> {
-    let is_listed =
-        |calls: &&Calls<'_>| calls.seconds >= MIN_OVERHEAD_SHARE * seconds || calls.name.is_request();
+/// Counts the reads of watched keys between two replies. Each read has one `ASKING`, which also shows the reads of a second exporter.
+fn count_key_reads(calls: &[Calls<'_>], now: &CommandReading, earlier: &CommandReading) -> f64 {
+    let own = now.own_reads.saturating_sub(earlier.own_reads) as f64;
+    let asking = calls.iter().find(|calls| KeyCommand::Asking.is_counted_as(calls.name));
+    asking.map_or(own, |asking| asking.count.max(own))
+}
+
+/// Whether all calls of a command may be reads of watched keys, of which there were `key_reads` over all commands. For example, with
+/// 40 reads, 20 calls of `LLEN` count as monitoring, and 500 calls do not.
+fn is_key_read(calls: &Calls<'_>, key_reads: f64) -> bool {
+    calls.count <= key_reads && KeyCommand::ALL.into_iter().any(|command| command.is_counted_as(calls.name))
+}
+
+fn list_longest(calls: &[Calls<'_>], seconds: f64, key_reads: f64) -> Vec<CommandTime> {
+    let is_listed = |calls: &&Calls<'_>| {
+        let is_request = calls.name.is_request() && !is_key_read(calls, key_reads);
+        is_request || calls.seconds >= MIN_OVERHEAD_SHARE * seconds
+    };
     let mut listed = Vec::with_capacity(calls.len());
     listed.extend(calls.iter().filter(is_listed));
     listed.sort_by(|one, other| other.seconds.total_cmp(&one.seconds));
