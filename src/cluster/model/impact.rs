@@ -75,6 +75,11 @@ impl Impact {
         self.commands.map(|commands| commands.ratio).or(affects_all.then_some(1.0))
     }
 
+    /// The share of commands for a sentence; `None` if the affected slots were idle, because "0 % of commands fail" would read as good news.
+    pub fn commands_to_show(&self) -> Option<CommandShare> {
+        self.commands.filter(|commands| commands.ratio > 0.0 || self.slots_ratio <= 0.0)
+    }
+
     /// Whether the impact is unknown: no slot is affected for certain, and the share of commands was not measured.
     pub fn is_unknown(&self) -> bool {
         self.slots_ratio <= 0.0 && self.commands.is_none()
@@ -97,7 +102,7 @@ impl fmt::Display for Impact {
             }
         };
 
-        let Some(commands) = self.commands else {
+        let Some(commands) = self.commands_to_show() else {
             return write!(f, "Commands on {slots} of the slots {effect}");
         };
         let share = format_percent(commands.ratio);

@@ -219,7 +219,7 @@ fn build_finding(context: &Context<'_>, reason: &'static str, slots: &SlotSet, o
 
     let effect = if is_all_refused(context, slots) {
         ALL_REFUSED.to_owned()
-    } else if let Some(commands) = finding.impact.and_then(|impact| impact.commands) {
+    } else if let Some(commands) = finding.impact.and_then(|impact| impact.commands_to_show()) {
         // The present share is that of the whole cluster, which also has the failures on other slots.
         format!("The failing slots had {} of the commands before the fault", format_percent(commands.ratio))
     } else {
