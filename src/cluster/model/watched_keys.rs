@@ -180,6 +180,13 @@ pub struct ConsumerGroup {
     pub is_at_oldest_entry: bool,
 }
 
+impl ConsumerGroup {
+    /// Whether entries were removed unread within the last [`LOSS_NOTE_SECONDS`].
+    pub fn has_recent_loss(&self, now: MonotonicTime) -> bool {
+        self.removed_at.is_some_and(|at| now.seconds_since(at) < LOSS_NOTE_SECONDS)
+    }
+}
+
 /// A command that a node refuses for a key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KeyRefusal {

@@ -5,9 +5,7 @@ use crate::checks::prelude::*;
 use crate::checks::{Note, format_redis_cli};
 use rce_cluster::model::control_characters::is_misleading;
 use rce_cluster::model::slots::compute_slot;
-use rce_cluster::model::watched_keys::{
-    ConsumerGroup, GoneGroup, KeyContents, LOSS_NOTE_SECONDS, StreamGroups, WatchedKey,
-};
+use rce_cluster::model::watched_keys::{ConsumerGroup, GoneGroup, KeyContents, StreamGroups, WatchedKey};
 
 /// The most commands in the note about consumer groups that are gone.
 const MAX_COMMANDS: usize = 100;
@@ -91,7 +89,7 @@ fn write_group_creation(context: &Context<'_>, key: &WatchedKey, group: &GoneGro
 
 fn note_removed_entries(view: &ClusterView) -> Option<Note> {
     let described = describe_groups(&view.watched_keys, |_, group| {
-        let is_recent = view.polled_at.seconds_since(group.removed_at?) < LOSS_NOTE_SECONDS;
+        let is_recent = group.has_recent_loss(view.polled_at);
         let removed = group.removed_unread?;
         is_recent.then(|| format!("at least {}", format_count_with(removed, "entry", "entries")))
     });

@@ -2,42 +2,80 @@
 
 use std::cmp::Reverse;
 
+use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::formats::{format_seconds, format_with_commas};
 use rce_cluster::model::plural::{choose_form, format_count};
+use rce_cluster::model::time::MonotonicTime;
 use rce_cluster::model::watched_keys::{ConsumerGroup, KeyContents, StreamGroups, WatchedKey};
 
 /// Consumer groups that are shown for one stream, at most.
 const MAX_GROUPS: usize = 5;
 
-pub(crate) struct KeyRow<'a> {
-    pub(crate) name: &'a str,
-    /// The length of the key, or why it has none.
-    pub(crate) length: String,
-    /// One line for the key's overdue jobs, and one for each consumer group.
-    pub(crate) details: Vec<String>,
+/// The age of a pending entry, in seconds, from which its group counts as stuck. The example alert rule in the manual has the same limit.
+const STUCK_SECONDS: f64 = 600.0;
+
+/// The state of a key or of a consumer group, in the order in which they are shown.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum QueueState {
+    NeedsAttention,
+    /// A figure is missing that could show a problem.
+    Unknown,
+    Normal,
 }
 
-/// The keys in the order of the configuration. Of more than `limit` keys, it returns the longest.
-pub(crate) fn list_key_rows(keys: &[WatchedKey], limit: usize) -> Vec<KeyRow<'_>> {
-    let mut shown = Vec::from_iter(keys);
-    if shown.len() > limit {
-        shown.sort_by_key(|key| Reverse(key.length()));
-        shown.truncate(limit);
+/// A text about a key, with the state that it describes.
+pub(crate) struct KeyFact {
+    pub(crate) text: String,
+    pub(crate) state: QueueState,
+}
+
+impl KeyFact {
+    fn new(state: QueueState, text: impl Into<String>) -> Self {
+        Self { text: text.into(), state }
+    }
+}
+
+pub(crate) struct KeyRow<'a> {
+    pub(crate) key: &'a WatchedKey,
+    /// The length of the key, or why it has none.
+    pub(crate) length: KeyFact,
+    /// One line for the key's overdue jobs, and one for each consumer group.
+    pub(crate) details: Vec<KeyFact>,
+    /// The worst state of the length and the details.
+    pub(crate) state: QueueState,
+}
+
+/// Lists all keys by their state, and then in the order of the configuration. If only `limit` of them are shown, the keys with the most
+/// overdue jobs and the longest keys come first within each state.
+pub(crate) fn list_key_rows(view: &ClusterView, limit: usize) -> Vec<KeyRow<'_>> {
+    let mut rows = Vec::from_iter(view.watched_keys.iter().map(|key| build_row(key, view.polled_at)));
+    if rows.len() > limit {
+        rows.sort_by_key(|row| Reverse((row.key.overdue.map_or(0, |jobs| jobs.all), row.key.length())));
     }
 
-    let rows = shown.into_iter().map(|key| KeyRow {
-        name: &key.name,
-        length: describe_length(key),
-        details: list_details(key),
-    });
-    rows.collect()
+    rows.sort_by_key(|row| row.state);
+    rows
 }
 
 /// The line about the keys beyond the `limit`; `None` if there are none.
 pub(crate) fn describe_further_keys(keys: &[WatchedKey], limit: usize) -> Option<String> {
-    let further = keys.len().saturating_sub(limit);
-    (further > 0)
-        .then(|| format!("These are the {limit} longest of {} keys. The metrics have all.", keys.len()))
+    (keys.len() > limit).then(|| {
+        format!("These are {limit} of {} keys: first those that need attention, then the longest. The metrics have all.", keys.len())
+    })
+}
+
+fn build_row(key: &WatchedKey, now: MonotonicTime) -> KeyRow<'_> {
+    let is_known = key.length().is_some() && !is_never_seen(key);
+    let length =
+        KeyFact::new(if is_known { QueueState::Normal } else { QueueState::Unknown }, describe_length(key));
+    let details = list_details(key, now);
+    let state = details.iter().map(|detail| detail.state).fold(length.state, QueueState::min);
+    KeyRow { key, length, details, state }
+}
+
+/// Whether the key has not existed in any poll, so that its name may be wrong.
+fn is_never_seen(key: &WatchedKey) -> bool {
+    key.contents == KeyContents::Missing && !key.was_seen
 }
 
 fn describe_length(key: &WatchedKey) -> String {
@@ -55,42 +93,70 @@ fn describe_length(key: &WatchedKey) -> String {
     }
 }
 
-fn list_details(key: &WatchedKey) -> Vec<String> {
+fn list_details(key: &WatchedKey, now: MonotonicTime) -> Vec<KeyFact> {
     let mut details = Vec::new();
-    match key.overdue {
-        Some(jobs) if jobs.all == 0 => details.push("no overdue job".to_owned()),
-        Some(jobs) => details.push(format!(
-            "{} overdue, {} of them by more than a minute",
-            format_with_commas(jobs.all),
-            format_with_commas(jobs.long)
-        )),
-        None => {}
+    if key.is_schedule {
+        details.push(describe_jobs(key));
     }
 
     for group in key.gone_groups.iter().take(MAX_GROUPS) {
-        details.push(format!("group {}: has gone", group.name));
+        details.push(KeyFact::new(QueueState::NeedsAttention, format!("group {}: has gone", group.name)));
     }
     match key.groups() {
-        Some(StreamGroups::Listed { count: 0, .. }) => details.push("no consumer group".to_owned()),
-        Some(StreamGroups::Listed { count, exported }) => details.extend(describe_groups(exported, *count)),
-        Some(_) => details.push("its consumer groups were not read".to_owned()),
+        Some(StreamGroups::Listed { count: 0, .. }) => {
+            details.push(KeyFact::new(QueueState::Normal, "no consumer group"));
+        }
+        Some(StreamGroups::Listed { count, exported }) => {
+            details.extend(describe_groups(exported, *count, now));
+        }
+        Some(_) => details.push(KeyFact::new(QueueState::Unknown, "its consumer groups were not read")),
         None => {}
     }
     details
 }
 
-/// Returns a line for each of the consumer groups that lag most, and one line that counts the others. `count` is the number of all
-/// groups.
-fn describe_groups(groups: &[ConsumerGroup], count: usize) -> Vec<String> {
-    let mut shown = Vec::from_iter(groups);
-    shown.sort_by_key(|group| Reverse((group.lag, group.pending)));
+fn describe_jobs(schedule: &WatchedKey) -> KeyFact {
+    let jobs = match schedule.overdue {
+        Some(jobs) if !is_never_seen(schedule) => jobs,
+        _ => return KeyFact::new(QueueState::Unknown, "overdue jobs unknown"),
+    };
+    if jobs.all == 0 {
+        return KeyFact::new(QueueState::Normal, "no overdue job");
+    }
 
-    let mut lines = Vec::from_iter(shown.into_iter().take(MAX_GROUPS).map(describe_group));
+    let state = if jobs.long > 0 { QueueState::NeedsAttention } else { QueueState::Normal };
+    let all = format_with_commas(jobs.all);
+    let long = format_with_commas(jobs.long);
+    KeyFact::new(state, format!("{all} overdue, {long} of them by more than a minute"))
+}
+
+/// Returns a line for each of the first consumer groups, by state and lag, and one line that counts the others. `count` is the number of
+/// all groups.
+fn describe_groups(groups: &[ConsumerGroup], count: usize, now: MonotonicTime) -> Vec<KeyFact> {
+    let mut sorted = Vec::from_iter(groups);
+    sorted.sort_by_key(|group| {
+        (judge_group(group, now), Reverse((group.lag, group.pending)), group.last_delivered)
+    });
+
+    let shown = sorted.iter().take(MAX_GROUPS);
+    let mut lines =
+        Vec::from_iter(shown.map(|group| KeyFact::new(judge_group(group, now), describe_group(group))));
     let further = count.saturating_sub(lines.len());
     if further > 0 {
-        lines.push(format!("and {}", format_count(further, "more group")));
+        let state = sorted.get(MAX_GROUPS).map_or(QueueState::Unknown, |worst| judge_group(worst, now));
+        lines.push(KeyFact::new(state, format!("and {}", format_count(further, "more group"))));
     }
     lines
+}
+
+fn judge_group(group: &ConsumerGroup, now: MonotonicTime) -> QueueState {
+    let is_stuck = group.oldest_pending_age.is_some_and(|age| age > STUCK_SECONDS);
+    let is_abandoned = group.consumers == Some(0) && group.lag.is_some_and(|lag| lag > 0);
+    if is_stuck || is_abandoned || group.is_at_oldest_entry || group.has_recent_loss(now) {
+        return QueueState::NeedsAttention;
+    }
+
+    if group.lag.is_none() { QueueState::Unknown } else { QueueState::Normal }
 }
 
 fn describe_group(group: &ConsumerGroup) -> String {
