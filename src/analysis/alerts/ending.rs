@@ -121,7 +121,7 @@ impl Problem {
         let ended_at = self.ended_at.unwrap_or(view.polled_at);
         let changed_key = limits.find_key(self.check, ended_at);
         let may_go_on =
-            self.check.alerting.expires || has_moved || !silent.is_empty() || changed_key.is_some();
+            self.check.alerting.expiry.is_some() || has_moved || !silent.is_empty() || changed_key.is_some();
         self.is_end_seen |= !may_go_on;
 
         let start = if self.is_end_seen { ENDED } else { NOT_REPORTED };

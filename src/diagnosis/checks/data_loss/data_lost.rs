@@ -27,7 +27,10 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "Data lost: a shard has lost most of its keys, or writes that it had confirmed to clients.",
     evaluate: evaluate,
     required_replies: RequiredReplies::Nothing,
-    alerting.expires: true,
+    alerting.expiry: Some(
+        "This finding ends when half of the keys are back, or after one day. For lost writes, it ends after \
+         `limits.failover_recent_seconds`. If you accept the loss, silence the alert until then."
+    ),
     metrics: &["node_keys"],
 };
 

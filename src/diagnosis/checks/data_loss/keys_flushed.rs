@@ -26,7 +26,10 @@ pub(in crate::checks) static CHECK: Check = check! {
     required_replies: RequiredReplies::Nothing,
     sources: &[Source::Command(CommandId::CommandStats), Source::Info("total_commands_processed")],
     hurts_clients: true,
-    alerting.expires: true,
+    alerting.expiry: Some(
+        "This finding ends `limits.flush_recent_seconds` after a flush. For lost data, it ends as \
+         [data_lost](data_lost.md) does."
+    ),
     limits: &["flush_recent_seconds"],
     metrics: &["node_keys"],
 };

@@ -30,7 +30,9 @@ pub(in crate::checks) static CHECK: Check = check! {
     alerting.reports_planned_work: true,
     causes.is_explained_by: Some(is_explained_by),
     causes.join_findings: Some(join_failovers),
-    alerting.expires: true,
+    alerting.expiry: Some(
+        "This finding ends `limits.failover_recent_seconds` after the failover."
+    ),
     limits: &["failover_recent_seconds"],
     metrics: &["failovers_total"],
 };

@@ -20,7 +20,10 @@ pub(in crate::checks) static CHECK: Check = check! {
     explains: &["redirect_storm"],
     inputs.extra_query: Some(ExtraQuery::RedirectedClients),
     hurts_clients: true,
-    alerting.expires: true,
+    alerting.expiry: Some(
+        "This finding ends when the requests return. It also ends after an hour, unless the old primary \
+         still redirects clients."
+    ),
     limits: &["failover_traffic_ratio", "failover_traffic_seconds"],
     metrics: &["failover_traffic_ratio"],
     uncounted_harm: UncountedHarm::AtRisk,

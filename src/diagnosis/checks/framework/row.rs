@@ -114,8 +114,9 @@ pub struct AlertRules {
     pub needs_all_exporters: bool,
     /// Whether some findings of the check report only planned work. Their alerts have the label `planned`.
     pub reports_planned_work: bool,
-    /// Whether a finding of the check can close just because it is old. The problem has not ended then.
-    pub expires: bool,
+    /// Set if a finding of the check can close just because it is old, although its problem has not ended. The text tells people when it
+    /// closes, in Markdown.
+    pub expiry: Option<&'static str>,
 }
 
 impl AlertRules {
@@ -126,7 +127,7 @@ impl AlertRules {
         min_clear_time: Duration::ZERO,
         needs_all_exporters: false,
         reports_planned_work: false,
-        expires: false,
+        expiry: None,
     };
 }
 
@@ -313,7 +314,7 @@ impl Check {
     }
 }
 
-/// Creates a row of the table. The first five fields are required. A nested field is set as in `alerting.expires: true`.
+/// Creates a row of the table. The first five fields are required. A nested field is set as in `alerting.reports_planned_work: true`.
 ///
 /// By default, a check explains no other check, needs the reply of any node, and applies to all servers. The build fails if the runbook of
 /// the check is missing, or the file with the templates of its steps.

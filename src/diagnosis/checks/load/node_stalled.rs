@@ -21,7 +21,9 @@ pub(in crate::checks) static CHECK: Check = check! {
     evaluate: evaluate,
     causes.is_about_own_node: true,
     sources: &[Source::Command(CommandId::CommandStats)],
-    alerting.expires: true,
+    alerting.expiry: Some(
+        "This finding ends `limits.stall_recent_seconds` after the last stall."
+    ),
     causes.symptom: Symptom::Slowness,
     limits: &["node_response_seconds", "stall_recent_seconds"],
     metrics: &["node_response_seconds", "node_stalls_total"],

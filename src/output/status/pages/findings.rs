@@ -136,6 +136,7 @@ impl FindingsSection<'_> {
                     @if hidden > 0 { p { "And " (hidden) " more: " a href=(self.api) { "all as JSON" } "." } }
                 }
             }
+            @if let Some(expiry) = check.alerting.expiry { p.quiet { (runbook_pages::render_step(expiry)) } }
         }
     }
 
