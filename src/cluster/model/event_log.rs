@@ -189,6 +189,30 @@ impl EventLog {
         self.find_stall(before_id, record.seen_at)
     }
 
+    /// If `record` ends a finding about nodes, finds the most urgent check that began to report one of them or their shard in the same
+    /// poll. For example, `node_unreachable` ends when `node_failed` begins.
+    pub fn find_next_check(&self, record: &LoggedEvent) -> Option<&'static str> {
+        let Event::FindingClosed { subject: closed, .. } = &record.event else { return None };
+        // Slots that are served again have recovered, whatever their nodes do.
+        if closed.slots.is_some() {
+            return None;
+        }
+
+        let is_related = |other: &Subject| {
+            let is_same_shard = closed.shard.is_some() && closed.shard == other.shard;
+            is_same_shard || closed.nodes.iter().any(|node| other.nodes.contains(node))
+        };
+        let same_poll =
+            self.rings[ring_index(&record.event)].iter().filter(|other| other.seen_at == record.seen_at);
+        let opened = same_poll.filter_map(|other| match &other.event {
+            Event::FindingOpened { check, severity, subject, .. } if is_related(subject) => {
+                Some((*severity, *check))
+            }
+            _ => None,
+        });
+        opened.min_by_key(|(severity, _)| *severity).map(|(_, check)| check)
+    }
+
     /// Whether an event is only a side effect of a failover: a change of role or slots on the old or the new primary, at about the same
     /// time.
     pub fn is_part_of_failover(&self, record: &LoggedEvent) -> bool {

@@ -15,6 +15,7 @@ use rce_cluster::model::finding::Severity;
 use rce_cluster::model::formats::{format_seconds, join_first};
 use rce_cluster::model::plural::format_count;
 use rce_cluster::model::time::{MonotonicTime, Now};
+use rce_diagnosis::checks::find_check;
 use rce_trackers::migrations::Reshard;
 
 /// Maximum number of lines on the page.
@@ -67,7 +68,8 @@ pub(super) fn group_events<'a>(
         let is_recent = |group: &&mut Vec<&LoggedEvent>| {
             group[0].seen_at.seconds_since(event.seen_at) <= REPORTING_SECONDS
         };
-        match groups.iter_mut().rev().take_while(is_recent).find(|group| is_same_change(group[0], event)) {
+        match groups.iter_mut().rev().take_while(is_recent).find(|group| is_same_change(group[0], event, log))
+        {
             Some(group) => group.push(event),
             None => groups.push(vec![event]),
         }
@@ -83,9 +85,9 @@ pub(super) fn render_reshard(reshard: &Reshard) -> Markup {
     html! { span { b { "reshard" } " " bdi { (truncate(&reshard.describe())) } } }
 }
 
-/// Whether two events belong on one line. Findings do if they are of the same check and began, or began and ended, in the same polls.
-/// Equal changes of a setting do even if they were seen in different polls.
-fn is_same_change(one: &LoggedEvent, other: &LoggedEvent) -> bool {
+/// Whether two events belong on one line. Findings do if they are of the same check and began, or began and ended, in the same polls and
+/// in the same way. Equal changes of a setting do even if they were seen in different polls.
+fn is_same_change(one: &LoggedEvent, other: &LoggedEvent, log: &EventLog) -> bool {
     if let (Event::SettingChanged(ours), Event::SettingChanged(theirs)) = (&one.event, &other.event) {
         return [&ours.setting, &ours.before, &ours.now] == [&theirs.setting, &theirs.before, &theirs.now];
     }
@@ -95,7 +97,10 @@ fn is_same_change(one: &LoggedEvent, other: &LoggedEvent) -> bool {
         Event::FindingClosed { check, since, .. } => Some((*check, Some(*since))),
         _ => None,
     });
-    one.seen_at == other.seen_at && ours.is_some() && ours == theirs
+    one.seen_at == other.seen_at
+        && ours.is_some()
+        && ours == theirs
+        && Ending::find(one, log) == Ending::find(other, log)
 }
 
 /// Renders events that differ only in their subjects.
@@ -104,9 +109,9 @@ pub(super) fn render_events(records: &[&LoggedEvent], log: &EventLog) -> Markup 
         Event::FindingOpened { check, severity, .. } => {
             return render_finding_change(*severity, check, "firing", records);
         }
-        Event::FindingClosed { check, severity, since, reason, .. } => {
+        Event::FindingClosed { check, severity, since, .. } => {
             let duration = format_seconds(records[0].seen_at.seconds_since(*since).max(0.0));
-            let change = format!("{} after {duration}", describe_ending(*reason));
+            let change = format!("{} after {duration}", Ending::find(records[0], log).describe());
             return render_finding_change(*severity, check, &change, records);
         }
         Event::SettingChanged(change) => {
@@ -129,12 +134,42 @@ pub(super) fn render_events(records: &[&LoggedEvent], log: &EventLog) -> Markup 
     }
 }
 
-fn describe_ending(ending: CloseReason) -> &'static str {
-    match ending {
-        CloseReason::Clear => "resolved",
-        CloseReason::Unknown => "unknown",
-        CloseReason::NotApplicable => "not applicable",
-        CloseReason::Disabled => "disabled",
+/// How a finding has ended. Only `Resolved` is good news.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Ending {
+    Resolved,
+    /// Another check has begun to report the node or its shard.
+    ReplacedBy(&'static str),
+    /// The finding may have ended only because of its age.
+    NoLongerReported,
+    Unknown,
+    NotApplicable,
+    Disabled,
+}
+
+impl Ending {
+    /// Finds the ending that an event shows. It is unknown for an event that ends no finding.
+    pub(super) fn find(record: &LoggedEvent, log: &EventLog) -> Self {
+        let Event::FindingClosed { check, reason, .. } = &record.event else { return Self::Unknown };
+        let can_expire = find_check(check).is_some_and(|check| check.alerting.expiry.is_some());
+        match reason {
+            CloseReason::Clear if can_expire => Self::NoLongerReported,
+            CloseReason::Clear => log.find_next_check(record).map_or(Self::Resolved, Self::ReplacedBy),
+            CloseReason::Unknown => Self::Unknown,
+            CloseReason::NotApplicable => Self::NotApplicable,
+            CloseReason::Disabled => Self::Disabled,
+        }
+    }
+
+    fn describe(self) -> String {
+        match self {
+            Self::Resolved => "resolved".to_owned(),
+            Self::ReplacedBy(check) => format!("replaced by {check}"),
+            Self::NoLongerReported => "no longer reported".to_owned(),
+            Self::Unknown => "unknown".to_owned(),
+            Self::NotApplicable => "not applicable".to_owned(),
+            Self::Disabled => "disabled".to_owned(),
+        }
     }
 }
 

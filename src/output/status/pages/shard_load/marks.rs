@@ -9,11 +9,11 @@ use maud::{Markup, html};
 
 use super::chart::draw_vertical_line;
 use crate::status::facts::shards::Shard;
-use crate::status::pages::events::{group_events, render_events, render_reshard};
+use crate::status::pages::events::{Ending, group_events, render_events, render_reshard};
 use crate::status::pages::html::render_time_ago;
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::cluster_view::ClusterView;
-use rce_cluster::model::event_log::{Event, LoggedEvent, NodeChange, TopologyChange};
+use rce_cluster::model::event_log::{Event, EventLog, LoggedEvent, NodeChange, TopologyChange};
 use rce_cluster::model::finding::Severity;
 use rce_cluster::model::plural::format_count;
 use rce_cluster::model::time::{MonotonicTime, Now};
@@ -33,14 +33,17 @@ const MAX_LETTERS: f64 = 14.0;
 enum MarkKind {
     Change,
     Opened(Severity),
-    Ended,
+    /// A finding has ended, but its problem may go on.
+    Closed,
+    Recovered,
 }
 
 impl MarkKind {
-    fn from_event(event: &Event) -> Self {
-        match event {
+    fn from_event(record: &LoggedEvent, log: &EventLog) -> Self {
+        match &record.event {
             Event::FindingOpened { severity, .. } => Self::Opened(*severity),
-            Event::FindingClosed { .. } | Event::TrafficReturned { .. } => Self::Ended,
+            Event::FindingClosed { .. } if Ending::find(record, log) != Ending::Resolved => Self::Closed,
+            Event::FindingClosed { .. } | Event::TrafficReturned { .. } => Self::Recovered,
             _ => Self::Change,
         }
     }
@@ -50,7 +53,8 @@ impl MarkKind {
         match self {
             Self::Change => "change".to_owned(),
             Self::Opened(severity) => severity.as_str().to_lowercase(),
-            Self::Ended => "ok".to_owned(),
+            Self::Recovered => "ok".to_owned(),
+            Self::Closed => "unknown".to_owned(),
         }
     }
 }
@@ -95,7 +99,7 @@ impl<'a> Marks<'a> {
                 is_repeated = !seen_problems.insert(problem);
             }
 
-            let rank = (is_repeated, MarkKind::from_event(&first.event), Reverse(first.seen_at));
+            let rank = (is_repeated, MarkKind::from_event(first, &history.event_log), Reverse(first.seen_at));
             groups.push((rank, group));
         }
         groups.sort_by_key(|(rank, _)| *rank);
