@@ -6,8 +6,7 @@ use maud::{Markup, html};
 
 use super::headline::{Headline, render_changes};
 use super::html::{
-    render_badge, render_command, render_commented_command, render_duration, render_tick, truncate,
-    verdict_class,
+    render_badge, render_command, render_commented_command, render_duration, truncate, verdict_class,
 };
 use super::runbook_pages;
 use crate::status::facts::impact::{find_own_impact, format_impact};
@@ -224,7 +223,7 @@ fn render_step_items(steps: &[MarkedStep], view: &ClusterView) -> Markup {
     html! {
         @for marked in steps {
             li {
-                @if marked.effect.kind == EffectKind::Hold && marked.effect.is_shown(view) { (render_tick()) }
+                @if marked.effect.kind == EffectKind::Hold && marked.effect.is_shown(view) { b.tick { "✓ Done." } " " }
                 (runbook_pages::render_step(&marked.step.text))
                 @for command in &marked.step.commands { (render_shell_command(command)) }
             }

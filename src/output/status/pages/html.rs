@@ -139,11 +139,6 @@ pub(super) fn render_duration(since: MonotonicTime, now: Now) -> Markup {
     html! { "for " time datetime=(utc) title=(utc) { (format_seconds(age)) } }
 }
 
-/// Renders the mark "Done", which begins a step whose result the servers show.
-pub(super) fn render_tick() -> Markup {
-    html! { b.tick { "✓ Done." } " " }
-}
-
 /// Renders a command line with a copy button. It is never truncated, because half a command may do something else.
 pub(super) fn render_command(line: &str) -> Markup {
     let length = line.chars().count();

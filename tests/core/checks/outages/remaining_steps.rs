@@ -44,7 +44,7 @@ fn steps_go_one_by_one_and_the_restore_stays_as_a_decision() {
     let held = with_delay(healed.clone(), "861000001");
     let waiting = zones.wait(&held.clone().link("m1", down).link("m4", down), 5).remove(0);
     assert_eq!(list_operations(&waiting), ["save", "rejoin", "restore"]);
-    assert_eq!(read_section(&waiting, "remaining").matches('✓').count(), 2);
+    assert_eq!(read_section(&waiting, "remaining").matches("Nothing is left to do.").count(), 2);
     assert_eq!(list_operations(&zones.wait(&held.link("m4", down), 5)[0]), ["rejoin", "restore"]);
 
     zones.timeline.restart(5);

@@ -3,11 +3,14 @@
 use maud::{Markup, html};
 
 use crate::status::ClusterStatus;
-use crate::status::pages::html::{render_command, render_tick, render_time_ago};
+use crate::status::pages::html::{render_command, render_time_ago};
 use rce_analysis::incidents::{FollowUp, Incident};
 use rce_cluster::model::time::{Now, WallClock};
 
 pub(super) const HEADING: &str = "Work that may remain";
+
+/// The mark of a step whose result the servers show. They do not show whether somebody has followed the step, or nobody needed it.
+pub(super) const NOTHING_LEFT: &str = "Nothing is left to do.";
 
 pub(super) const RESTORE_WARNING: &str = "Keys that clients have deleted since the save come back, so restore only once, and only if keys are missing.";
 
@@ -15,7 +18,7 @@ pub(super) fn describe_list(incident: &Incident) -> String {
     let limit =
         if incident.follow_ups.is_incomplete { " Further steps are left out: see the runbooks." } else { "" };
     format!(
-        "These steps were still to be done when their findings ended. The exporter ticks off what the servers show, but it cannot see \
+        "These steps were still offered when their findings ended. The exporter marks what the servers show, but it cannot see \
          saves and restores. Each step applies only if the steps before it were followed.{limit}"
     )
 }
@@ -54,8 +57,8 @@ fn render_list(incident: &Incident, steps: &[&FollowUp], now: Now) -> Markup {
         p.quiet { (describe_list(incident)) }
         ol.follow-ups {
             @for step in steps {
-                li {
-                    @if step.is_done { (render_tick()) }
+                li.quiet[step.is_done] {
+                    @if step.is_done { b { (NOTHING_LEFT) } " " }
                     @if step.is_restore() { b { "Your decision: " } }
                     bdi { (step.text) } " " span.quiet { "(" (describe_origin(incident, step, now.wall_clock)) ")" }
                     @if step.is_restore() {

@@ -3,7 +3,7 @@
 use std::fmt::{self, Write};
 
 use super::figures::{describe_omitted, list_figures, list_timelines};
-use super::follow_ups::{HEADING, RESTORE_WARNING, describe_list, describe_origin};
+use super::follow_ups::{HEADING, NOTHING_LEFT, RESTORE_WARNING, describe_list, describe_origin};
 use crate::status::ClusterStatus;
 use crate::status::facts::text::write_to_string;
 use rce_analysis::incidents::Incident;
@@ -64,7 +64,7 @@ fn write_follow_ups(out: &mut String, incident: &Incident, clock: WallClock) -> 
     for step in steps {
         writeln!(out, "\n- **{}:** {}", escape(&describe_origin(incident, step, clock)), escape(&step.text))?;
         if step.is_done {
-            writeln!(out, "  Nothing is left to do.")?;
+            writeln!(out, "  {NOTHING_LEFT}")?;
             continue;
         }
 
