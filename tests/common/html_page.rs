@@ -7,10 +7,10 @@ use html5gum::{Token, Tokenizer};
 use super::plurals::assert_singular_after_one;
 
 /// Elements without an end tag.
-const VOID: [&str; 4] = ["link", "meta", "br", "hr"];
+const VOID: [&str; 5] = ["link", "meta", "br", "hr", "wbr"];
 
 /// All elements that the pages use. No frames, no forms, no inline style, no inline script.
-const ELEMENTS: [&str; 55] = [
+const ELEMENTS: [&str; 56] = [
     "a",
     "article",
     "b",
@@ -61,6 +61,7 @@ const ELEMENTS: [&str; 55] = [
     "ul",
     "br",
     "hr",
+    "wbr",
     "h5",
     "h6",
     "text",

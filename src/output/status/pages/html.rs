@@ -28,6 +28,9 @@ const FAVICON_COLOUR: &str = "#57606a";
 /// Maximum length of a text from a node, in characters; longer ones are truncated.
 const MAX_TEXT_LENGTH: usize = 400;
 
+/// Length of the longest name that stays in one line, in bytes. An IPv4 address with its port is not longer.
+const MAX_UNBROKEN_NAME: usize = 21;
+
 /// Maximum length of a command, in characters; longer ones are not shown.
 const MAX_COMMAND_LENGTH: usize = 10_000;
 
@@ -120,9 +123,18 @@ pub(super) fn render_badge(verdict: Verdict) -> Markup {
     html! { span.badge.(verdict_class(verdict)) { (verdict.as_str()) } }
 }
 
-/// Renders a name from a node or the configuration.
+/// Renders a name from a node or the configuration. A long name can break after its separators, so that its words stay whole.
 pub(super) fn render_name(text: &str) -> Markup {
-    html! { bdi.name { (truncate(text)) } }
+    let text = truncate(text);
+    let is_long = text.len() > MAX_UNBROKEN_NAME;
+    html! {
+        bdi.name {
+            @for (index, part) in text.split_inclusive(['.', ':', '_', '/']).enumerate() {
+                @if is_long && index > 0 { wbr; }
+                (part)
+            }
+        }
+    }
 }
 
 /// Renders how long ago something happened: `5 s ago`, with the time in UTC as tooltip.
