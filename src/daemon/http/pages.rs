@@ -85,13 +85,25 @@ impl FromRequestParts<Arc<AppState>> for LatestResult {
         let Path(ClusterPath { name }) =
             Path::from_request_parts(parts, app).await.map_err(IntoResponse::into_response)?;
         let found = app.clusters.load().iter().find(|cluster| *cluster.name == name).map(Self::new);
-        found.ok_or_else(|| not_found("cluster"))
+        found.ok_or_else(|| not_found(app, &parts.headers, "there is no cluster of this name"))
     }
 }
 
-/// The response 404 for a path with an unknown name. `what` is the kind of thing that was not found, such as a cluster.
-fn not_found(what: &str) -> Response {
-    (StatusCode::NOT_FOUND, format!("404: there is no {what} of this name\n")).into_response()
+/// The response 404, with a sentence about the `problem`. A browser gets a page with links, and other clients get one line.
+fn not_found(app: &AppState, headers: &HeaderMap, problem: &str) -> Response {
+    if !prefers_html(headers) {
+        return (StatusCode::NOT_FOUND, format!("404: {problem}\n")).into_response();
+    }
+
+    let clusters = app.clusters.load();
+    let names = Vec::from_iter(clusters.iter().map(|cluster| &*cluster.name));
+    let page = Body::from_text(status::render_not_found_page(problem, &names)).into_response(HTML);
+    (StatusCode::NOT_FOUND, protect_page(page)).into_response()
+}
+
+/// Responds to a path that no route has.
+pub(super) async fn unknown_path(State(app): State<Arc<AppState>>, headers: HeaderMap) -> Response {
+    not_found(&app, &headers, "there is no such page")
 }
 
 /// Responds with a page or a JSON text. The number of nodes in the text decides whether it is written on another thread.
@@ -174,6 +186,7 @@ pub(super) async fn cluster(cluster: LatestResult, headers: HeaderMap) -> Respon
 
 /// The page of an incident, or its Markdown if `.md` follows the id.
 pub(super) async fn incident(
+    State(app): State<Arc<AppState>>,
     cluster: LatestResult,
     Path((_, file)): Path<(String, String)>,
     headers: HeaderMap,
@@ -181,7 +194,7 @@ pub(super) async fn incident(
     let (id, is_markdown) = file.strip_suffix(".md").map_or((&*file, false), |id| (id, true));
     let mut incidents = cluster.result.iter().flat_map(|result| &result.incidents);
     let Some(incident) = incidents.find(|incident| incident.id.to_string() == id).cloned() else {
-        return (StatusCode::NOT_FOUND, "404: this cluster has no incident with this id\n").into_response();
+        return not_found(&app, &headers, "this cluster has no incident with this id");
     };
 
     if is_markdown {
@@ -199,7 +212,7 @@ pub(super) async fn runbook(
 ) -> Response {
     let check = CHECKS.into_iter().find(|check| check.code == code);
     if check.is_none() && code != "procedures" {
-        return not_found("check");
+        return not_found(&app, &headers, "there is no check of this name");
     }
 
     let markdown = check.map_or_else(write_procedures, |check| {

@@ -54,7 +54,7 @@ pub(super) fn router(app: Arc<AppState>) -> Router {
         .route("/api/v1/clusters/{name}/load", get(pages::load_json))
         .route("/api/v1/clusters/{name}/ok-to-stop", get(pages::ok_to_stop))
         .route("/api/v1/sd", get(service_discovery))
-        .fallback(async || (StatusCode::NOT_FOUND, "404: there is no such page; / lists what there is\n"))
+        .fallback(pages::unknown_path)
         .method_not_allowed_fallback(async || (StatusCode::METHOD_NOT_ALLOWED, "405: not with this method\n"))
         .layer(from_fn_with_state(Arc::clone(&app), middleware))
         .with_state(app)

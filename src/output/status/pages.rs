@@ -8,6 +8,7 @@ mod headline;
 pub(super) mod html;
 pub(super) mod incidents;
 mod migrations;
+pub(super) mod not_found;
 mod reachability_matrix;
 pub(super) mod runbook_pages;
 mod shard_load;

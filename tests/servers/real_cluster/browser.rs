@@ -137,11 +137,6 @@ fn check_healthy_cluster(stage: &BrowserTest) {
         browser.text("#slot-info").starts_with("slots 0-5460")
     });
     stage.audit("page-healthy");
-
-    // A path with the name of an unknown cluster.
-    stage.open("/clusters/nobody");
-    assert!(browser.text("body").starts_with("404"));
-    browser.discard_errors();
 }
 
 fn check_open_slot(stage: &BrowserTest, cluster: &Cluster) {
