@@ -138,19 +138,24 @@ fn render_key_figures(result: &PollResult) -> Markup {
         groups => groups.to_string(),
     };
 
+    // Only a majority can show that something is absent.
+    let format_seen = |is_seen: bool, value: &dyn ToString| {
+        if is_seen || result.has_majority { value.to_string() } else { "unknown".to_owned() }
+    };
+
     html! {
         dl.facts {
             (render_key_figure("nodes reachable", &format!("{reachable} of {known}"), reachable < known || known == 0))
             (render_key_figure("slots covered", format_covered_slots(result).as_deref().unwrap_or("unknown"), coverage.count_uncovered() > 0))
             @let contested = count_contested_slots(view);
-            (render_key_figure("slot conflicts", &contested.to_string(), contested > 0))
-            (render_key_figure("slots migrating", &migrating.to_string(), false))
+            (render_key_figure("slot conflicts", &format_seen(contested > 0, &contested), contested > 0))
+            (render_key_figure("slots migrating", &format_seen(migrating > 0, &migrating), false))
             (render_key_figure("network partitions", &partitions, view.partitions.len() != 1))
-            (render_key_figure("distinct slot maps", &view.count_slot_maps().to_string(), view.count_slot_maps() != 1))
+            (render_key_figure("distinct slot maps", &format_seen(view.count_slot_maps() > 0, &view.count_slot_maps()), view.count_slot_maps() != 1))
             @if view.facts.has_gossip {
-                (render_key_figure("votes reachable / quorum", &format!("{votes} / {quorum}"), votes < quorum))
+                (render_key_figure("votes reachable / quorum", &format_seen(shards > 0, &format!("{votes} / {quorum}")), votes < quorum))
             }
-            (render_key_figure("shards", &shards.to_string(), shards == 0))
+            (render_key_figure("shards", &format_seen(shards > 0, &shards), shards == 0))
         }
     }
 }
