@@ -552,7 +552,7 @@ components:
         follow_ups:
           type: object
           description: >-
-            The steps that were still to be done when their findings ended, such as a restore. The exporter cannot see saves and
+            The steps that were still offered when their findings ended, such as a restore. The exporter cannot see saves and
             restores. The steps are for people: the cluster may have changed since.
           required: [steps, complete]
           properties:

@@ -27,6 +27,7 @@ mod managed_services {
     mod profile;
 }
 mod node_faults;
+mod pages;
 mod planned_restarts;
 mod queries;
 mod real_cluster;
