@@ -15,10 +15,10 @@ paths:
   /api/v1/clusters:
     get:
       operationId: listClusters
-      summary: Verdict and findings of all clusters, in the order of the configuration.
+      summary: Verdict, signals and findings of all clusters, in the order of the configuration.
       responses:
         "200":
-          description: As `check --format json` prints it.
+          description: As `check --format json` prints it, without `shards` and `signal_history`.
           content: { application/json: { schema: { $ref: "#/components/schemas/Report" } } }
   /api/v1/clusters/{name}:
     get:
@@ -91,6 +91,24 @@ paths:
         "404":
           description: No cluster of this name is configured, or it has no such node.
           content: { text/plain: { schema: { type: string } } }
+  /api/v1/check:
+    get:
+      operationId: check
+      summary: The report that `check --exporter` prints.
+      parameters:
+        - { name: cluster, in: query, description: One configured cluster. The default is all., schema: { type: string } }
+        - { name: format, in: query, schema: { enum: [brief, text, json], default: text } }
+        - { name: width, in: query, description: Columns of the brief form., schema: { type: integer, default: 100 } }
+        - { name: terminal, in: query, description: Whether the brief form may wrap its first line., schema: { type: boolean, default: false } }
+        - { name: colours, in: query, schema: { type: boolean, default: false } }
+        - { name: url, in: query, description: The beginning of the links to runbooks., schema: { type: string, maxLength: 500 } }
+      responses:
+        "200":
+          description: The report, and the worst verdict of its clusters. That of a cluster without a recent poll is unknown.
+          content: { application/json: { schema: { $ref: "#/components/schemas/CheckReport" } } }
+        "400":
+          description: No cluster of this name is configured, or a value is invalid.
+          content: { text/plain: { schema: { type: string } } }
   /api/v1/sd:
     get:
       operationId: serviceDiscovery
@@ -149,9 +167,16 @@ components:
       properties:
         version: { const: 1 }
         clusters: { type: array, minItems: 1, maxItems: 1, items: { $ref: "#/components/schemas/Cluster" } }
+    CheckReport:
+      type: object
+      required: [version, verdict, report]
+      properties:
+        version: { const: 1 }
+        verdict: { enum: [P1, P2, P3, ok, unknown] }
+        report: { anyOf: [{ type: string }, { $ref: "#/components/schemas/Report" }] }
     Summary:
       type: object
-      required: [name, verdict, judged_at, impact, stale, findings, migrations, unknown, not_applicable, notes]
+      required: [name, verdict, judged_at, impact, stale, signals, findings, migrations, unknown, not_applicable, notes]
       properties: &summary
         name: { type: string, description: The configured name. }
         owner: { type: string, description: The configured owner; absent without one. }
@@ -165,6 +190,9 @@ components:
           items: { $ref: "#/components/schemas/Impact" }
           description: "Trouble that clients have now: empty without any, null if that is not known."
         stale: { type: boolean, description: Whether the last poll is older than three poll intervals. }
+        signals: { anyOf: [{ $ref: "#/components/schemas/Signals" }, { type: "null" }], description: Null before the first poll. }
+        shards: { type: array, items: { $ref: "#/components/schemas/Shard" }, description: "Those with a problem first. Absent before the first poll, and in the list of all clusters." }
+        signal_history: { $ref: "#/components/schemas/SignalHistory" }
         findings: { type: array, items: { $ref: "#/components/schemas/Finding" }, description: Worst first. }
         migrations: { type: array, items: { $ref: "#/components/schemas/Transfer" }, description: "Speed and progress of the slots that move now, by source and target." }
         unknown: { type: array, items: { $ref: "#/components/schemas/Unknown" }, description: Checks without a result. }
@@ -172,11 +200,97 @@ components:
         notes: { type: array, items: { $ref: "#/components/schemas/Note" }, description: "Information that affects no verdict and no alert." }
     Cluster:
       type: object
-      required: [name, verdict, judged_at, impact, stale, findings, migrations, unknown, not_applicable, notes, topology, views]
+      required: [name, verdict, judged_at, impact, stale, signals, findings, migrations, unknown, not_applicable, notes, topology, views]
       properties:
         <<: *summary
         topology: { anyOf: [{ $ref: "#/components/schemas/Topology" }, { type: "null" }], description: Null before the first poll. }
         views: { anyOf: [{ $ref: "#/components/schemas/Views" }, { type: "null" }], description: Null before the first poll. }
+    Signals:
+      type: object
+      description: |
+        Describes a node, a shard or a cluster. Lag, fragmentation, gossip and the time until full are those of the worst node. The other
+        values are those of the primaries. A sum is null if one of its parts is.
+      required: [slot_coverage, lag, fragmentation, gossip, memory_used_bytes, memory_limit_bytes, keys, hit_ratio, full_in_seconds]
+      properties:
+        slot_coverage:
+          anyOf:
+            - type: "null"
+            - type: object
+              required: [covered, slots, severity]
+              properties:
+                covered: { type: integer, description: Slots with a live owner. }
+                slots: { type: integer, description: "Slots of the primary, or 16384." }
+                severity: &signal_severity { enum: [P1, P2, P3, null], description: Of the worst finding about this signal. }
+        lag:
+          anyOf:
+            - type: "null"
+            - type: object
+              required: [node, bytes, seconds, limit_bytes, limit_seconds, severity]
+              properties:
+                node: { $ref: "#/components/schemas/Label" }
+                bytes: { type: integer }
+                seconds: { type: [number, "null"] }
+                limit_bytes: { type: [integer, "null"] }
+                limit_seconds: { type: number }
+                severity: *signal_severity
+        fragmentation:
+          anyOf:
+            - type: "null"
+            - type: object
+              required: [node, ratio, wasted_bytes, limit_ratio, limit_bytes, is_low, severity]
+              properties:
+                node: { $ref: "#/components/schemas/Label" }
+                ratio: { type: number }
+                wasted_bytes: { type: integer }
+                limit_ratio: { type: number }
+                limit_bytes: { type: integer, description: A check fires only above both limits. }
+                is_low: { type: boolean, description: Whether the node uses and wastes so little that its ratio means nothing. }
+                severity: *signal_severity
+        gossip:
+          anyOf:
+            - type: "null"
+            - type: object
+              required: [node, per_second, limit_per_second, severity]
+              properties:
+                node: { $ref: "#/components/schemas/Label" }
+                per_second: { type: number, description: "Sent cluster bus messages in the last minute, without those of type publish." }
+                limit_per_second: { type: number }
+                severity: *signal_severity
+        memory_used_bytes: { type: [integer, "null"] }
+        memory_limit_bytes: { type: [integer, "null"], description: "maxmemory, else the memory of the host. Null for a cluster in which a primary has no maxmemory." }
+        keys: { type: [integer, "null"] }
+        hit_ratio: { type: [number, "null"], description: "Share of the recent reads of the shard or cluster that found their key. Null without reads, and for a replica." }
+        full_in_seconds: { type: [number, "null"], description: Time until the memory is full. Null without a forecast. }
+    Shard:
+      type: object
+      description: A primary with its replicas. In a split brain, each of the two primaries has an entry.
+      required: [shard, slots, signals, nodes]
+      properties:
+        shard: { type: string }
+        slots: { $ref: "#/components/schemas/Slots" }
+        signals: { $ref: "#/components/schemas/Signals" }
+        nodes:
+          type: array
+          description: The primary first.
+          items:
+            type: object
+            required: [node, role, up, signals]
+            properties:
+              node: { $ref: "#/components/schemas/Label" }
+              role: { enum: [primary, replica, null] }
+              up: { type: boolean }
+              signals: { $ref: "#/components/schemas/Signals" }
+    SignalHistory:
+      type: object
+      description: The worst value of the cluster in each step of the last half hour, oldest first. Absent where `shards` is.
+      required: [start, step_seconds, slots_covered, replication_lag_bytes, fragmentation_ratio, gossip_per_second]
+      properties:
+        start: { type: number }
+        step_seconds: { type: integer }
+        slots_covered: { type: array, items: { type: [number, "null"] } }
+        replication_lag_bytes: { type: array, items: { type: [number, "null"] } }
+        fragmentation_ratio: { type: array, items: { type: [number, "null"] }, description: Low fragmentation counts as 1. }
+        gossip_per_second: { type: array, items: { type: [number, "null"] } }
     Finding:
       type: object
       required: [check, severity, since, subject, summary, changes, impact, evidence, situation, cause, steps, commands, last_resort, runbook]

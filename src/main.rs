@@ -16,6 +16,7 @@ use rce_cluster::model::shell_quote::quote_for_shell;
 use rce_daemon::cli::{
     self, Capture, CheckArguments, Cli, ConfigCommand, OkToStop, Plan, ReportFormat, Subcommand,
 };
+use rce_daemon::run::check_exporter::{self, ExporterReport, ReportError};
 use rce_daemon::run::exit_code::{self, FAILED, INVALID, UNKNOWN};
 use rce_daemon::run::healthcheck::{OTHER_ADDRESS, Unhealthy, check_health, find_sources_of_container};
 use rce_daemon::run::maintenance::{self, MaintenanceError, Output};
@@ -159,6 +160,11 @@ async fn run_command(cli: &Cli) -> ExitCode {
     match (&cli.command, config) {
         (Some(Subcommand::Check(check)), config) if !check.from.is_empty() => {
             check_recorded(check, &sources, config)
+        }
+        (Some(Subcommand::Check(CheckArguments { exporter: Some(exporter), format, .. })), _) => {
+            print_exporter_report(
+                check_exporter::fetch_report(exporter, cli.flags.cluster_name(), *format).await,
+            )
         }
         // The running exporter may have been started before the file became invalid: then the default address is checked.
         (Some(Subcommand::Healthcheck), config) => {
@@ -342,6 +348,16 @@ fn report(results: &[PollResult], check: &CheckArguments, web: &config::Web) -> 
         &options,
         check_report::worst_verdict(results.iter().map(check_report::compute_verdict)),
     )
+}
+
+fn print_exporter_report(report: Result<ExporterReport, ReportError>) -> ExitCode {
+    match report {
+        Ok(ExporterReport { text, verdict }) => {
+            output::print_with_colours(&text, exit_code::of_check(verdict), UNKNOWN).into()
+        }
+        Err(error @ ReportError::UnknownCluster(_)) => fail(error, INVALID),
+        Err(error @ ReportError::Exporter(_)) => fail(error, UNKNOWN),
+    }
 }
 
 fn print_report(text: &str, options: &TextOptions, verdict: Verdict) -> ExitCode {

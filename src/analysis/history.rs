@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use crate::alerts::{Alert, Alerts, FormerAlert, NodeFinding, OpenProblem, RecordQuery};
 use crate::incidents::{Incident, Incidents, PollFacts, SlotSeconds};
+use crate::signals::{SignalSeries, Signals};
 use rce_cluster::model::address::Target;
 use rce_cluster::model::check_limits::{Expect, Limits};
 use rce_cluster::model::cluster_labels::ClusterLabels;
@@ -52,6 +53,7 @@ pub struct History {
     trackers: Trackers,
     alerts: Alerts,
     event_log: Arc<EventLog>,
+    signal_series: SignalSeries,
     /// The incidents of the configured cluster. They are kept even if the seeds come to lead to other nodes.
     incidents: Incidents,
     interval: Duration,
@@ -96,6 +98,7 @@ impl History {
         self.partial_key_counts.clear();
         self.hot_slots.clear();
         self.resolved_names.clear();
+        self.signal_series = SignalSeries::default();
         self.alerts.forget_cluster();
     }
 
@@ -215,6 +218,12 @@ impl History {
             Arc::make_mut(&mut self.event_log).push(LoggedEvent { seen_at: now, event });
         }
         Arc::clone(&self.event_log)
+    }
+
+    /// Adds the signals of the whole cluster in a poll, and returns those of the last half hour.
+    pub(crate) fn record_signals(&mut self, signals: &Signals, polled_at: MonotonicTime) -> SignalSeries {
+        self.signal_series.add_poll(signals, polled_at, self.interval);
+        self.signal_series.clone()
     }
 
     /// Whether the next poll is one of the first after a start with a state, in which stored findings may still be missing.

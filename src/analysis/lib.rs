@@ -6,4 +6,5 @@ pub mod incidents;
 pub mod maintenance;
 pub mod paste;
 pub mod poll_result;
+pub mod signals;
 pub mod unreachable_together;

@@ -10,6 +10,7 @@ use std::time::Duration;
 use crate::alerts::{Alert, FormerAlert, NodeFinding, OpenProblem};
 use crate::history::History;
 use crate::incidents::{Incident, PollFacts};
+use crate::signals::{ClusterSignals, SignalSeries, SignalSources};
 use rce_cluster::commands::{CommandId, Replies};
 use rce_cluster::model::address::AddressTranslator;
 use rce_cluster::model::check_limits::{Expect, Limits};
@@ -75,6 +76,8 @@ pub struct PollResult {
     pub node_findings: Vec<NodeFinding>,
     /// The limit of each replica's lag in bytes, by the index of the member.
     pub lag_limits: Vec<Option<u64>>,
+    /// The four signals of the cluster in the last half hour.
+    pub signal_series: SignalSeries,
     /// The thresholds in force.
     pub limits: Limits,
     /// What clients notice now, by effect; `None` if too few nodes replied to tell.
@@ -115,6 +118,20 @@ impl PollResult {
     pub fn count_covered_slots(&self) -> Option<u32> {
         let uncovered: u32 = self.uncovered.as_ref()?.iter().map(|(_, slots)| slots.len()).sum();
         Some(u32::from(SLOT_COUNT).saturating_sub(uncovered))
+    }
+
+    /// Takes the signals of the cluster and of each node from this result.
+    pub fn measure_signals(&self) -> ClusterSignals {
+        let join = |all: SlotSet, (_, slots): &(&str, SlotSet)| all.union(slots);
+        let sources = SignalSources {
+            view: &self.view,
+            history: &self.history,
+            check_results: &self.check_results,
+            limits: &self.limits,
+            lag_limits: &self.lag_limits,
+            uncovered: self.uncovered.as_ref().map(|by_reason| by_reason.iter().fold(SlotSet::new(), join)),
+        };
+        sources.measure()
     }
 
     /// Returns the result as it counts at this time: once it is stale, all its checks are unknown. Otherwise an exporter
@@ -257,13 +274,14 @@ pub fn analyze_snapshots(
     summary.service.observed = totals.observed;
     summary.service.unserved = totals.unserved;
 
-    PollResult {
+    let mut result = PollResult {
         cluster: cluster.clone(),
         interval: *interval,
         remaining_work: history.list_remaining_work(view.polled_at),
         problems: history.list_problems(&check_results, &view),
         node_findings: history.list_node_findings(&check_results, &view),
         lag_limits,
+        signal_series: SignalSeries::default(),
         limits: limits.clone(),
         view,
         history: summary,
@@ -279,7 +297,9 @@ pub fn analyze_snapshots(
         labels,
         former_alerts,
         is_unreachable_together: None,
-    }
+    };
+    result.signal_series = history.record_signals(&result.measure_signals().cluster, result.view.polled_at);
+    result
 }
 
 fn add_host_names(check_results: &mut [CheckResult], view: &ClusterView) {

@@ -116,6 +116,9 @@ pub struct CheckArguments {
     /// oldest first
     #[arg(long, value_name = "PATH")]
     pub from: Vec<PathBuf>,
+    /// Print the view of this running exporter at once, with its history and forecasts, and query no node: http://HOST:19121
+    #[arg(long, value_name = "URL", conflicts_with_all = ["seeds", "from"])]
+    pub exporter: Option<url::Url>,
 }
 
 /// Output format of the report of `check`.

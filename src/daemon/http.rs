@@ -11,11 +11,12 @@
 //! | `/-/reload` | `POST`: reads the configuration again; 403 unless that is enabled |
 //! | `/runbooks`, `/runbooks/CHECK` | all runbooks; the one of a check, as a page for browsers, otherwise as Markdown |
 //! | `/assets/page.css`, `/assets/page.js`, `/favicon.ico` | style, script and icon of the pages |
-//! | `/api/v1/clusters`, `/api/v1/clusters/NAME` | verdict and findings as JSON; of one cluster also the topology |
+//! | `/api/v1/clusters`, `/api/v1/clusters/NAME` | verdict, signals and findings as JSON; of one cluster also the shards and the topology |
 //! | `/api/v1/clusters/NAME/events` | its events, newest first |
 //! | `/api/v1/clusters/NAME/incidents` | its incidents, newest first |
 //! | `/api/v1/clusters/NAME/load` | the load of its shards, now and in the last half hour |
 //! | `/api/v1/clusters/NAME/ok-to-stop` | whether the nodes `?node=…` may be stopped: 200 yes, 409 no, 503 cannot tell |
+//! | `/api/v1/check` | the report that `check --exporter` prints, and its verdict |
 //! | `/api/v1/sd` | Prometheus `http_sd`: one target per cluster |
 //!
 //! Methods other than `GET` and `HEAD` get 405, other paths 404. No request can make the exporter connect to an address.
@@ -27,6 +28,7 @@
 mod access_control;
 mod basic_auth;
 pub mod body;
+mod check_report;
 mod connections;
 mod content_negotiation;
 pub mod gzip;

@@ -8,6 +8,7 @@
 
 pub mod capture;
 pub mod check;
+pub mod check_exporter;
 pub mod exit_code;
 pub mod export;
 pub mod healthcheck;

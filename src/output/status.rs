@@ -1,6 +1,7 @@
 //! Renders poll results: `pages` has the status pages, `json` the replies of `/api/v1` and the JSON of commands, and `terminal` their
 //! text. Everything is rendered per request, without I/O.
 
+mod exporter_report;
 mod facts;
 mod json;
 mod pages;
@@ -18,12 +19,14 @@ pub use terminal::markdown::render_plain_text;
 
 /// The report of the command `check`.
 pub mod check_report {
+    pub use crate::status::exporter_report::{ReportForm, render_exporter_report};
     pub use crate::status::facts::verdict::{Verdict, compute_paste_verdict, compute_verdict, worst_verdict};
     pub use crate::status::json::check_report::render_json;
     pub use crate::status::json::paste::render_paste_json;
     pub use crate::status::terminal::brief::BriefOptions;
-    pub use crate::status::terminal::check_report::{TextOptions, render_text};
+    pub use crate::status::terminal::check_report::render_text;
     pub use crate::status::terminal::paste::render_paste_text;
+    pub use crate::status::terminal::style::TextOptions;
 }
 
 /// What `plan rebalance` and `plan drain` print.
@@ -65,10 +68,15 @@ pub struct ClusterStatus<'a> {
     pub now: Now,
 }
 
-impl ClusterStatus<'_> {
+impl<'a> ClusterStatus<'a> {
     /// Whether polling has stopped, so that the result no longer describes the cluster.
     pub fn is_stale(&self) -> bool {
         self.result.is_some_and(|result| result.is_stale(self.now.monotonic))
+    }
+
+    /// The newest result, unless it is stale.
+    fn recent_result(&self) -> Option<&'a PollResult> {
+        if self.is_stale() { None } else { self.result }
     }
 
     /// The incidents, newest first.
@@ -78,10 +86,7 @@ impl ClusterStatus<'_> {
 
     /// The verdict on the cluster; unknown if the result is missing or stale.
     fn verdict(&self) -> Verdict {
-        match self.result {
-            Some(result) if !self.is_stale() => compute_verdict(result),
-            _ => Verdict::Unknown,
-        }
+        self.recent_result().map_or(Verdict::Unknown, compute_verdict)
     }
 
     /// Seconds after which the page of the cluster should be refreshed: the time between polls, but one to five seconds. So

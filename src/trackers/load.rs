@@ -28,7 +28,7 @@ pub use facts::{
     Activity, CommandTime, Delays, LinkDelay, NodeLoad, PacketLoss, SlowReplies, ThreadTime, TimeUse,
 };
 pub(super) use shard_series::SeriesTracker;
-pub use shard_series::facts::{Figure, Point, STEP_SECONDS, ShardSeries};
+pub use shard_series::facts::{Figure, MAX_PAUSE_INTERVALS, MAX_STEPS, Point, STEP_SECONDS, ShardSeries};
 pub use slot_rates::{HotSlot, find_hot_slots};
 pub use stall_causes::waits_by_design;
 pub use stalls::{STALL_WINDOW, find_tolerated_wait};

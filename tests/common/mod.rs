@@ -36,3 +36,4 @@ pub(crate) mod streams;
 pub(crate) mod tcp_relay;
 pub(crate) mod tools;
 pub(crate) mod web;
+pub(crate) mod working_cluster;

@@ -54,11 +54,11 @@ impl LatestResult {
         }
     }
 
-    fn nodes(&self) -> usize {
+    pub(super) fn nodes(&self) -> usize {
         self.result.as_ref().map_or(0, |result| result.view.members.len())
     }
 
-    fn polled(&self) -> ClusterStatus<'_> {
+    pub(super) fn polled(&self) -> ClusterStatus<'_> {
         ClusterStatus {
             name: &self.name,
             labels: &self.labels,
@@ -68,7 +68,7 @@ impl LatestResult {
     }
 }
 
-fn all_results(app: &AppState) -> Vec<LatestResult> {
+pub(super) fn all_results(app: &AppState) -> Vec<LatestResult> {
     app.clusters.load().iter().map(LatestResult::new).collect()
 }
 
@@ -155,7 +155,11 @@ fn protect_page(mut response: Response) -> Response {
     response
 }
 
-async fn json(headers: &HeaderMap, nodes: usize, make: impl FnOnce() -> Json + Send + 'static) -> Response {
+pub(super) async fn json(
+    headers: &HeaderMap,
+    nodes: usize,
+    make: impl FnOnce() -> Json + Send + 'static,
+) -> Response {
     send(headers, JSON, nodes, || make().to_string() + "\n").await
 }
 
@@ -306,6 +310,6 @@ pub(super) async fn ok_to_stop(
     (status, body).into_response()
 }
 
-fn bad_request(problem: &str) -> Response {
+pub(super) fn bad_request(problem: &str) -> Response {
     (StatusCode::BAD_REQUEST, format!("400: {problem}\n")).into_response()
 }

@@ -16,6 +16,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout;
 
 use super::access_control::Admission;
+use super::check_report::check_report;
 use super::health::{HEALTHY, READY};
 use super::metrics_endpoint::metrics;
 use super::{AppState, health, pages};
@@ -53,6 +54,7 @@ pub(super) fn router(app: Arc<AppState>) -> Router {
         .route("/api/v1/clusters/{name}/incidents", get(pages::incidents_json))
         .route("/api/v1/clusters/{name}/load", get(pages::load_json))
         .route("/api/v1/clusters/{name}/ok-to-stop", get(pages::ok_to_stop))
+        .route("/api/v1/check", get(check_report))
         .route("/api/v1/sd", get(service_discovery))
         .fallback(pages::unknown_path)
         .method_not_allowed_fallback(async || (StatusCode::METHOD_NOT_ALLOWED, "405: not with this method\n"))

@@ -38,9 +38,6 @@ const MAX_KEY_COUNTS: u32 = 2;
 /// The most seconds for which `check` watches an open slot. If no key moves in that time, the migration counts as stalled.
 const MIGRATION_WATCH_SECONDS: f64 = 30.0;
 
-/// The width of the brief report if neither a terminal nor `COLUMNS` has one.
-const DEFAULT_COLUMNS: usize = 100;
-
 /// Runs all checks on every configured cluster. Polls twice, one interval apart, because rates and some findings need two
 /// polls. All keys are counted in between, and once more if some are orphaned.
 /// A slot that is open in both polls is watched until a key moves, for 30 seconds at most.
@@ -228,12 +225,15 @@ pub fn check_captures(
     Ok(last)
 }
 
-/// Chooses how the report is written: in colour on a terminal, unless `NO_COLOR` is set or `TERM` is `dumb`; with links to an
-/// exporter that runs with the same configuration.
-pub fn choose_text_options(web: &Web, is_live: bool) -> TextOptions {
-    let has_colours = std::io::stdout().is_terminal()
+/// Whether the report has colours: on a terminal, unless `NO_COLOR` is set or `TERM` is `dumb`.
+pub(super) fn has_colours() -> bool {
+    std::io::stdout().is_terminal()
         && std::env::var_os("NO_COLOR").is_none_or(|value| value.is_empty())
-        && std::env::var_os("TERM").is_none_or(|name| name != "dumb");
+        && std::env::var_os("TERM").is_none_or(|name| name != "dumb")
+}
+
+/// Chooses how the report is written. Its links lead to an exporter that runs with the same configuration.
+pub fn choose_text_options(web: &Web, is_live: bool) -> TextOptions {
     let access = web.config_file.as_deref().and_then(|file| web_config::read(file).outcome.ok());
     let scheme = if access.is_some_and(|access| access.tls.is_some()) { "https" } else { "http" };
     let exporter_url = match web.listen.first() {
@@ -241,7 +241,7 @@ pub fn choose_text_options(web: &Web, is_live: bool) -> TextOptions {
         Some(address) => format!("{scheme}://{address}"),
         None => String::new(),
     };
-    TextOptions { has_colours, is_live, exporter_url }
+    TextOptions { has_colours: has_colours(), is_live, exporter_url }
 }
 
 /// Chooses the format of the report. `is_given`: whether the command line has `--format`. Without it, a terminal gets the brief form.
@@ -262,7 +262,7 @@ pub fn choose_brief_options(text: TextOptions) -> BriefOptions {
 
     BriefOptions {
         text,
-        width: columns.map_or(DEFAULT_COLUMNS, usize::from),
+        width: columns.map_or(BriefOptions::DEFAULT_WIDTH, usize::from),
         wraps_verdict: std::io::stdout().is_terminal(),
     }
 }

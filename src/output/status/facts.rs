@@ -2,6 +2,7 @@
 
 pub(super) mod agreeing_nodes;
 pub(super) mod check_results;
+pub(super) mod cluster_facts;
 pub(super) mod grouping;
 pub(super) mod impact;
 pub(super) mod node_facts;
@@ -11,7 +12,9 @@ pub(super) mod problems;
 pub(super) mod seeds;
 pub(super) mod shard_row;
 pub(super) mod shards;
+pub(super) mod signal_words;
 pub(super) mod text;
+pub(super) mod urgency;
 pub(super) mod verdict;
 pub(super) mod watched_keys;
 pub(super) mod words;

@@ -7,4 +7,5 @@ pub(super) mod move_plan;
 pub(super) mod paste;
 pub(super) mod restart_plan;
 mod shard_load;
+mod signals;
 pub(super) mod stop_answer;

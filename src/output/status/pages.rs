@@ -13,6 +13,8 @@ mod reachability_matrix;
 pub(super) mod runbook_pages;
 mod shard_load;
 mod shards;
+mod signals;
 mod slot_map;
 pub(super) mod start_page;
+mod step_line;
 mod watched_keys;

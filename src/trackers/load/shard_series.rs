@@ -8,12 +8,9 @@ use std::time::Duration;
 
 use super::facts::NodeLoad;
 use crate::requests::{NodeRequests, serves_clients};
-use facts::{Column, Figure, MAX_STEPS, Point, ShardSeries};
+use facts::{Column, Figure, MAX_PAUSE_INTERVALS, MAX_STEPS, Point, ShardSeries};
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::time::MonotonicTime;
-
-/// If two polls are more than this many poll intervals apart, the charts show a gap between them.
-const MAX_PAUSE_INTERVALS: f64 = 1.5;
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct SeriesTracker {

@@ -138,7 +138,7 @@ fn page_of_a_healthy_cluster_reports_no_problem() {
 
     assert!(section(&page, "verdict").contains("ok"));
     assert!(section(&page, "verdict").contains("No problems found."));
-    assert!(section(&page, "findings").contains("No problems found by the checks with a known result."));
+    assert_eq!(page.one("main").text.matches("No problems found").count(), 1);
     assert!(section(&page, "slots").contains("16384 of 16384 slots covered."));
     assert!(section(&page, "views").contains("All nodes have the same slot map."));
     assert_eq!(page.class("bad").count(), 0);

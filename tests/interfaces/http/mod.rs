@@ -7,4 +7,5 @@ mod json_api;
 mod runbooks;
 mod series_sets;
 mod server;
+mod signals;
 mod web_config;

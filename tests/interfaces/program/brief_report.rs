@@ -12,7 +12,7 @@ use rce_output::status::check_report::{BriefOptions, TextOptions, render_text};
 use crate::common::captures;
 use crate::common::golden::{golden, golden_output};
 use crate::common::scenario::Analyzer;
-use crate::common::simulated_cluster::Cluster;
+use crate::common::simulated_cluster::{Cluster, Link};
 
 const GIGABYTE: u64 = 1_000_000_000;
 
@@ -143,7 +143,7 @@ fn leading_problem_has_every_step_and_command_of_the_whole_report_at_any_width()
 }
 
 #[test]
-fn narrow_terminal_loses_columns_from_the_right_and_no_row() {
+fn narrow_terminal_keeps_the_signals_and_all_rows() {
     let result = check("orders", &filled(3));
 
     let [wide, usual, narrow] = [200, 80, 50].map(|width| render(&result, width));
@@ -151,9 +151,20 @@ fn narrow_terminal_loses_columns_from_the_right_and_no_row() {
     let all = ["PRIMARY", "SLOTS", "KEYS", "MEMORY", "FRAGMENTATION", "REPLICAS", "LAG", "GOSSIP"];
     assert_eq!(list_headings(&wide), all);
     assert_eq!(list_headings(&usual).len(), all.len(), "{usual}");
-    assert_eq!(list_headings(&narrow), all[..4]);
+    assert_eq!(list_headings(&narrow), ["PRIMARY", "SLOTS", "FRAG", "REPLICAS", "LAG", "GOSSIP"]);
     assert_eq!(narrow.lines().filter(|line| line.starts_with("10.0.0.")).count(), 3, "{narrow}");
     assert_only_commands_are_wider(&narrow, 50);
+}
+
+#[test]
+fn dead_primary_at_80_columns_keeps_the_names_of_the_replicas_and_the_signals() {
+    let cluster = fail(filled(3), &["m1"]).link("r1", Link::Down { seconds: 20 });
+
+    let screen = render(&check("orders", &cluster), 80);
+
+    assert!(list_headings(&screen).ends_with(&["FRAG", "REPLICAS", "LAG", "GOSSIP"]), "{screen}");
+    let row = screen.lines().find(|line| line.starts_with("10.0.0.1:")).unwrap();
+    assert!(row.ends_with("  10.0.0.4:6379 (link down)"), "{screen}");
 }
 
 #[test]
@@ -171,7 +182,7 @@ fn long_names_and_ipv6_addresses_leave_room_for_the_signals() {
 
         assert_only_commands_are_wider(&screen, 80);
         assert!(screen.contains(shown), "{screen}");
-        assert!(list_headings(&screen).contains(&"MEMORY"), "{screen}");
+        assert!(list_headings(&screen).ends_with(&["FRAG", "REPLICAS", "LAG", "GOSSIP"]), "{screen}");
     }
 }
 
@@ -204,6 +215,7 @@ fn ratio_of_an_almost_empty_node_is_shown_only_if_it_wastes_much() {
         cluster.info(name, "mem_fragmentation_ratio", ratio).info(name, "mem_fragmentation_bytes", wasted)
     };
     let cluster = small(filled(3), "m1", "5.00", "8000000");
+    let cluster = small(cluster, "r1", "5.00", "8000000");
     let cluster = small(cluster, "m2", "251.00", "500000000");
 
     let screen = render(&check("orders", &cluster), 200);

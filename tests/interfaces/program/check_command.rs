@@ -85,6 +85,9 @@ fn assert_documented_form(report: &Json, what: &str) {
             "name",
             "not_applicable",
             "notes",
+            "shards",
+            "signal_history",
+            "signals",
             "unknown",
             "verdict",
         ];

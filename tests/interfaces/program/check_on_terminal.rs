@@ -48,7 +48,7 @@ fn terminal_gets_one_screen_unless_a_flag_asks_for_the_whole_report() {
     assert!(!screen.contains("evidence:"), "{screen}");
     assert!(screen.lines().all(|line| line.chars().count() <= 80 || line.contains(" $ ")), "{screen}");
     assert!(whole.1.contains("evidence:"), "{}", whole.1);
-    assert!(!whole.1.contains("\nPRIMARY "), "{}", whole.1);
+    assert!(whole.1.contains("\nPRIMARY "), "{}", whole.1);
 
     for flags in ["--verbose", "--format text", "--format brief -v"] {
         assert_eq!(check_on_terminal(80, NO_COLOR, &format!("{from} {flags}")), whole, "{flags}");

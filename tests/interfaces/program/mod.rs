@@ -2,6 +2,7 @@
 
 mod brief_report;
 mod check_command;
+mod check_exporter;
 mod check_on_terminal;
 mod command_line;
 mod config;

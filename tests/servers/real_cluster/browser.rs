@@ -131,12 +131,13 @@ fn check_healthy_cluster(stage: &BrowserTest) {
     browser.until("the page is complete", "document.readyState === 'complete'");
 
     assert_eq!(browser.eval("document.querySelectorAll('.matrix td.ok').length"), 36);
+    browser.click("#slots summary");
     await_that("the slots below the mouse are named", || {
         browser.point_at("#verdict");
         browser.point_at("#slots path");
         browser.text("#slot-info").starts_with("slots 0-5460")
     });
-    stage.audit("page-healthy");
+    stage.audit("page-idle");
 }
 
 fn check_open_slot(stage: &BrowserTest, cluster: &Cluster) {
@@ -244,8 +245,8 @@ fn check_split_brain(stage: &BrowserTest, cluster: &Cluster, bus: &BusRelays) {
     assert!(!browser.text("#findings").contains("--config.file"), "{}", browser.text("#findings"));
     stage.save_screenshot("page-split-brain-phone", "body", "#check-split_brain li + li");
     browser.set_window(DESKTOP.0, DESKTOP.1, false);
-    stage.save_screenshot("page-split-brain", "body", "#check-split_brain + *");
-    stage.save_screenshot("page-split-brain-views", "#slots", "#shards");
+    stage.save_screenshot("page-split-brain", "body", "#check-split_brain + *, #shards");
+    stage.save_screenshot("page-split-brain-views", "#slots", "#load");
 
     stage.open("/");
     stage.audit("page-fleet");

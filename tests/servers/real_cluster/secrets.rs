@@ -176,6 +176,7 @@ impl AuthenticatedClient<'_> {
                 "/api/v1/clusters/e2e/ok-to-stop?node=127.0.0.1",
                 "127.0.0.1",
             ),
+            ("/api/v1/check", "/api/v1/check", CLUSTER),
             ("/api/v1/sd", "/api/v1/sd", CLUSTER),
             ("", "/nothing", "404"),
         ] {

@@ -5,7 +5,7 @@
 use super::fragmentation_high::evaluate_with_limit;
 use crate::checks::prelude::*;
 
-pub(in crate::checks) static CHECK: Check = check! {
+pub static CHECK: Check = check! {
     code: "fragmentation_elevated",
     severity: Severity::P3,
     hold: hours(1),

@@ -17,7 +17,7 @@ use rce_cluster::model::check_limits::Limits;
 use rce_cluster::model::formats::capitalize;
 use wasted_memory::WastedMemory;
 
-pub(in crate::checks) static CHECK: Check = check! {
+pub static CHECK: Check = check! {
     code: "fragmentation_high",
     severity: Severity::P2,
     hold: minutes(15),

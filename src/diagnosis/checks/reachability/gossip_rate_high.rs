@@ -21,7 +21,7 @@ use rce_trackers::counter_rates::Counter;
 pub(in crate::checks) use publish::note_publish_load;
 pub(in crate::checks) use regular_pings::note_regular_pings;
 
-pub(in crate::checks) static CHECK: Check = check! {
+pub static CHECK: Check = check! {
     code: "gossip_rate_high",
     severity: Severity::P3,
     hold: minutes(30),

@@ -25,7 +25,7 @@ use crate::checks::framework::remembered::observed_seconds;
 use crate::checks::framework::source::REPLICATION_OFFSETS;
 use crate::checks::prelude::*;
 
-pub(in crate::checks) static CHECK: Check = check! {
+pub static CHECK: Check = check! {
     code: "replication_lag",
     severity: Severity::P2,
     hold: minutes(1),

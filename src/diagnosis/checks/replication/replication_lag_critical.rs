@@ -21,7 +21,7 @@ use crate::checks::framework::source::REPLICATION_OFFSETS;
 use crate::checks::prelude::*;
 use rce_cluster::model::cluster_view::has_fallen_back_to_sync;
 
-pub(in crate::checks) static CHECK: Check = check! {
+pub static CHECK: Check = check! {
     code: "replication_lag_critical",
     severity: Severity::P2,
     hold: minutes(1),

@@ -4,6 +4,7 @@
 use serde_json::{Value as Json, json};
 
 use super::incident::incident_to_json;
+use super::signals::add_shards_and_history;
 use super::{check_report, shard_load};
 use crate::status::ClusterStatus;
 use crate::status::facts::agreeing_nodes::{AgreeingNodes, distinct_slot_maps, group_agreeing_nodes};
@@ -22,9 +23,20 @@ use rce_cluster::model::time::Now;
 
 const VERSION: u32 = 1;
 
-/// Returns all clusters, each in the format of `check --format json`.
+/// Returns all clusters, each in the format of `check --format json`, but without its shards.
 pub fn render_clusters(clusters: &[ClusterStatus<'_>]) -> Json {
     wrap_clusters(clusters.iter().map(summary_to_json).collect())
+}
+
+/// Returns what `check --exporter --format json` prints. The verdict on a cluster without a recent poll is unknown.
+pub(in crate::status) fn render_check_report(clusters: &[ClusterStatus<'_>]) -> Json {
+    let mut reports = Vec::new();
+    for status in clusters {
+        let mut cluster = details_to_json(status);
+        cluster["verdict"] = status.verdict().as_str().into();
+        reports.push(cluster);
+    }
+    wrap_clusters(reports)
 }
 
 /// Builds the reply with the version and the clusters. It does not use `json!`, which would copy the clusters: they take tens of
@@ -35,7 +47,7 @@ fn wrap_clusters(clusters: Vec<Json>) -> Json {
 
 /// Returns one cluster with its topology and the node tables of its nodes.
 pub fn render_cluster(status: &ClusterStatus<'_>) -> Json {
-    let mut cluster = summary_to_json(status);
+    let mut cluster = details_to_json(status);
     cluster["topology"] = status.result.map_or(Json::Null, |result| topology_to_json(result, status.now));
     cluster["views"] = status.result.map_or(Json::Null, |result| node_tables_to_json(&result.view));
     wrap_clusters(vec![cluster])
@@ -67,14 +79,23 @@ pub fn render_load(status: &ClusterStatus<'_>) -> String {
     shard_load::render_shards(status, VERSION)
 }
 
+fn details_to_json(status: &ClusterStatus<'_>) -> Json {
+    let mut cluster = summary_to_json(status);
+    if let Some(result) = status.result {
+        add_shards_and_history(&mut cluster, result, status.now.wall_clock);
+    }
+    cluster
+}
+
 fn summary_to_json(status: &ClusterStatus<'_>) -> Json {
     let mut cluster = match status.result {
-        Some(result) => check_report::cluster_to_json(result, status.now.wall_clock),
+        Some(result) => check_report::summarize_cluster(result, status.now.wall_clock),
         None => json!({
             "name": status.name,
             "verdict": Verdict::Unknown.as_str(),
             "judged_at": null,
             "impact": null,
+            "signals": null,
             "findings": [],
             "migrations": [],
             "unknown": [],
@@ -95,6 +116,8 @@ fn topology_to_json(result: &PollResult, now: Now) -> Json {
     let migrations = result.history.migrations.iter();
     let open: Vec<Json> =
         migrations.map(|open_migration| migration_to_json(view, open_migration, now)).collect();
+    let signals = result.measure_signals().nodes.into_iter().enumerate();
+    let nodes = signals.map(|(index, signals)| node_to_json(&NodeFacts::new(view, index, signals)));
 
     json!({
         "current_epoch": view.current_epoch,
@@ -108,7 +131,7 @@ fn topology_to_json(result: &PollResult, now: Now) -> Json {
             "open": open,
         },
         "bus_messages_expected_per_second": view.max_bus_message_rate(view.node_timeout()),
-        "nodes": (0..view.members.len()).map(|index| node_to_json(NodeFacts::new(result, index))).collect::<Json>(),
+        "nodes": nodes.collect::<Json>(),
     })
 }
 
@@ -124,8 +147,8 @@ fn migration_to_json(view: &ClusterView, migration: &OpenMigration, now: Now) ->
     })
 }
 
-fn node_to_json(facts: NodeFacts<'_>) -> Json {
-    let member = facts.member;
+fn node_to_json(facts: &NodeFacts<'_>) -> Json {
+    let NodeFacts { member, signals, .. } = facts;
     let error = facts.error.map(|error| json!({ "kind": error.kind(), "reason": error.to_string() }));
     let link = facts.replication.and_then(|replication| replication.link.as_ref());
     let link = link.map(|link| {
@@ -148,13 +171,13 @@ fn node_to_json(facts: NodeFacts<'_>) -> Json {
         "suspected_by": member.flagged_by,
         "cluster_state_ok": facts.cluster_state_ok,
         "response_seconds": facts.response_seconds,
-        "memory_used_bytes": facts.memory_used,
-        "memory_limit_bytes": facts.memory_limit,
+        "memory_used_bytes": signals.memory.map(|memory| memory.used),
+        "memory_limit_bytes": signals.memory.and_then(|memory| memory.limit),
         "replication_offset_bytes": facts.replication.and_then(|replication| replication.offset),
-        "replication_lag_bytes": facts.lag.map(|lag| lag.bytes),
-        "replication_lag_seconds": facts.lag.and_then(|lag| lag.known_seconds()),
+        "replication_lag_bytes": signals.lag.map(|it| it.lag.bytes),
+        "replication_lag_seconds": signals.lag.and_then(|it| it.lag.known_seconds()),
         "replication_link": link,
-        "bus_messages_sent_per_second": facts.bus_messages_per_second,
+        "bus_messages_sent_per_second": signals.gossip.map(|gossip| gossip.per_second),
     })
 }
 

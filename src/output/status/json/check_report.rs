@@ -2,6 +2,7 @@
 
 use serde_json::{Map, Value as Json, json};
 
+use super::signals::{add_shards_and_history, signals_to_json};
 use crate::status::facts::check_results::{
     ReportedFinding, findings_by_severity, not_applicable_checks, unknown_checks,
 };
@@ -18,11 +19,19 @@ use rce_diagnosis::checks::Note;
 
 /// Returns the report as JSON, version 1 of the schema.
 pub fn render_json<'a>(results: impl Iterator<Item = &'a PollResult>) -> Json {
-    json!({ "version": 1, "clusters": results.map(|result| cluster_to_json(result, result.view.wall_clock)).collect::<Vec<_>>() })
+    let clusters = Json::from_iter(results.map(cluster_to_json));
+    Json::from_iter([("version", Json::from(1)), ("clusters", clusters)])
 }
 
-/// Returns one cluster of the report. `wall` converts timestamps to Unix time.
-pub(super) fn cluster_to_json(result: &PollResult, wall: WallClock) -> Json {
+/// Returns one cluster of the report.
+pub(super) fn cluster_to_json(result: &PollResult) -> Json {
+    let mut cluster = summarize_cluster(result, result.view.wall_clock);
+    add_shards_and_history(&mut cluster, result, result.view.wall_clock);
+    cluster
+}
+
+/// Returns one cluster without its shards. `wall` converts timestamps to Unix time.
+pub(super) fn summarize_cluster(result: &PollResult, wall: WallClock) -> Json {
     let findings: Json =
         findings_by_severity(result, Reader::Program).iter().map(|it| finding_to_json(it, wall)).collect();
     let mut cluster = json!({
@@ -30,6 +39,7 @@ pub(super) fn cluster_to_json(result: &PollResult, wall: WallClock) -> Json {
         "verdict": compute_verdict(result).as_str(),
         "judged_at": wall.to_wall_time(result.view.polled_at).as_seconds(),
         "impact": cluster_impact_to_json(result),
+        "signals": signals_to_json(&result.measure_signals().cluster, &result.view),
         "migrations": transfers_to_json(result),
         "unknown": reasons_to_json(unknown_checks(result)),
         "not_applicable": reasons_to_json(not_applicable_checks(result)),

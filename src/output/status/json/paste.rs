@@ -21,7 +21,7 @@ pub fn render_paste_json(paste: &PasteResult) -> Json {
         json!({ "lines": lines_to_json(&it.lines), "fault": it.describe_fault(), "refused_by": it.list_servers() })
     });
 
-    let mut cluster = cluster_to_json(&paste.result, paste.result.view.wall_clock);
+    let mut cluster = cluster_to_json(&paste.result);
     cluster["verdict"] = compute_paste_verdict(paste).as_str().into();
     cluster["paste"] = json!({ "judged": replies, "is_inconclusive": paste.is_inconclusive, "cannot_tell": paste.limits, "skipped": Json::from_iter(skipped) });
     cluster["paste"]["refused_files"] = refused.collect();

@@ -1,20 +1,22 @@
-//! The page of one cluster: verdict, findings with their first steps, then incidents, load, slots, nodes and events.
+//! The page of one cluster: verdict, signals, findings with their steps, shards, and then slots, load, incidents and events.
 
 use maud::{Markup, html};
 
 use super::headline::{Headline, render_changes};
 use super::html::{Page, render_badge, render_name, render_time_ago, truncate, verdict_class};
 use super::{
-    events, findings, incidents, migrations, reachability_matrix, shard_load, shards, slot_map, watched_keys,
+    events, findings, incidents, migrations, reachability_matrix, shard_load, shards, signals, slot_map,
+    watched_keys,
 };
 use crate::status::ClusterStatus;
+use crate::status::facts::cluster_facts::ClusterFacts;
 use crate::status::facts::paths::encode_path_segment;
 use crate::status::facts::shards::group_by_shard;
-use crate::status::facts::text::format_covered_slots;
+use crate::status::facts::signal_words::{format_key_count, format_memory};
 use crate::status::facts::{check_results, impact, open_migrations};
 use rce_analysis::poll_result::PollResult;
-use rce_cluster::model::cluster_view::count_contested_slots;
-use rce_cluster::model::formats::format_seconds;
+use rce_analysis::signals::Signals;
+use rce_cluster::model::formats::{format_seconds, format_short_percent};
 use rce_cluster::model::plural::format_count;
 use rce_cluster::model::service::SELF_HOSTED;
 use rce_diagnosis::advice::Causes;
@@ -49,24 +51,26 @@ fn render_content(status: &ClusterStatus<'_>, result: &PollResult) -> Markup {
     let causes = Causes::new(&result.check_results, &result.view);
     let roots = causes.group();
     let shards = group_by_shard(&result.view);
+    let facts = ClusterFacts::new(result);
     let problems = causes.list_problems();
     let headline = Headline::new(result, &problems);
 
     html! {
         (render_verdict(status, result, &headline, problems.len()))
+        (signals::render_section(result, &facts, status.is_stale()))
+        (render_overview(result, &facts.signals, status))
         (findings::render_section(&causes, &roots, &headline, result, &api, status.now))
         (incidents::render_remaining_steps(status))
-        (render_overview(result, status))
-        (render_notes(result))
-        (render_checks_without_result("unknown", "Checks with unknown result", check_results::unknown_checks(result)))
-        (incidents::render_section(status))
         (migrations::render_section(result))
-        (shard_load::render_section(result, &shards, &api, status.now))
-        (watched_keys::render_section(&result.view))
+        (shards::render_section(result, &facts))
         (slot_map::render_section(result, &shards))
         (reachability_matrix::render_section(&result.view))
-        (shards::render_section(result, &shards))
+        (shard_load::render_section(result, &shards, &api, status.now))
+        (watched_keys::render_section(&result.view))
+        (incidents::render_section(status))
         (events::render_section(result, &api, status.now))
+        (render_notes(result))
+        (render_checks_without_result("unknown", "Checks with unknown result", check_results::unknown_checks(result)))
         (render_checks_without_result("not-applicable", "Checks that do not apply here", check_results::not_applicable_checks(result)))
     }
 }
@@ -106,12 +110,11 @@ fn render_verdict(
     }
 }
 
-/// Renders the key figures and the time of the poll. The page puts them after the findings, so that the first repair command fits on
-/// the first screen of a phone.
-fn render_overview(result: &PollResult, status: &ClusterStatus<'_>) -> Markup {
+/// Renders the key figures and the time of the poll.
+fn render_overview(result: &PollResult, signals: &Signals, status: &ClusterStatus<'_>) -> Markup {
     html! {
         section #overview aria-label="Key figures" {
-            (render_key_figures(result))
+            (render_key_figures(result, signals))
             p.quiet {
                 "Last poll: " (render_time_ago(result.view.polled_at, status.now)) ", took " (format_seconds(result.view.duration.as_secs_f64()))
                 ". Time between polls: " (format_seconds(result.interval.as_secs_f64())) "."
@@ -122,46 +125,42 @@ fn render_overview(result: &PollResult, status: &ClusterStatus<'_>) -> Markup {
 }
 
 /// Key figures of the cluster; those that indicate a problem are highlighted.
-fn render_key_figures(result: &PollResult) -> Markup {
+fn render_key_figures(result: &PollResult, signals: &Signals) -> Markup {
     let view = &result.view;
-    let coverage = &result.view.coverage;
     let reachable = view.count_reachable();
     let known = view.members.len().max(view.failed_seeds.len());
-    let votes = view.count_reachable_voting_primaries();
-    let quorum = view.quorum();
-
-    let shards = view.count_shards();
-    let migrating: u32 = result.history.migrations.iter().map(|migration| migration.slots.len().max(1)).sum();
+    let shards = (view.count_shards() > 0).then(|| view.count_shards().to_string());
     let partitions = match view.partitions.len() {
-        0 => "unknown".to_owned(),
-        1 => "none seen".to_owned(),
-        groups => groups.to_string(),
-    };
-
-    // Only a majority can show that something is absent.
-    let format_seen = |is_seen: bool, value: &dyn ToString| {
-        if is_seen || result.has_majority { value.to_string() } else { "unknown".to_owned() }
+        0 => None,
+        1 => Some("none seen".to_owned()),
+        groups => Some(groups.to_string()),
     };
 
     html! {
         dl.facts {
-            (render_key_figure("nodes reachable", &format!("{reachable} of {known}"), reachable < known || known == 0))
-            (render_key_figure("slots covered", format_covered_slots(result).as_deref().unwrap_or("unknown"), coverage.count_uncovered() > 0))
-            @let contested = count_contested_slots(view);
-            (render_key_figure("slot conflicts", &format_seen(contested > 0, &contested), contested > 0))
-            (render_key_figure("slots migrating", &format_seen(migrating > 0, &migrating), false))
-            (render_key_figure("network partitions", &partitions, view.partitions.len() != 1))
-            (render_key_figure("distinct slot maps", &format_seen(view.count_slot_maps() > 0, &view.count_slot_maps()), view.count_slot_maps() != 1))
-            @if view.facts.has_gossip {
-                (render_key_figure("votes reachable / quorum", &format_seen(shards > 0, &format!("{votes} / {quorum}")), votes < quorum))
+            (render_key_figure("nodes reachable", Some(format!("{reachable} of {known}")), reachable < known || known == 0))
+            (render_key_figure("shards", shards, false))
+            (render_key_figure("network partitions", partitions, view.partitions.len() > 1))
+            (render_key_figure("memory of the primaries", signals.memory.map(format_memory), false))
+            (render_key_figure("keys", signals.keys.map(format_key_count), false))
+            @if let Some(share) = signals.hit_rate { (render_key_figure("hit rate", Some(format_short_percent(share)), false)) }
+            @if let Some(seconds) = signals.full_in_seconds {
+                (render_key_figure("first node full in", Some(format!("about {}", format_seconds(seconds))), true))
             }
-            (render_key_figure("shards", &format_seen(shards > 0, &shards), shards == 0))
         }
     }
 }
 
-fn render_key_figure(label: &str, value: &str, is_bad: bool) -> Markup {
-    html! { div.bad[is_bad] { dt { (label) } dd { (value) } } }
+fn render_key_figure(label: &str, value: Option<String>, is_bad: bool) -> Markup {
+    html! {
+        div.bad[is_bad] {
+            dt { (label) }
+            @match value {
+                Some(value) => dd { (value) },
+                None => dd.missing { "unknown" },
+            }
+        }
+    }
 }
 
 /// Renders the checks without a result, each with the reason. `id` is the HTML id of the section.

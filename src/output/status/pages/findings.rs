@@ -58,7 +58,6 @@ pub(super) fn render_section(
     html! {
         section #findings aria-labelledby="findings-title" {
             h2.hidden #findings-title { "Findings" }
-            @if roots.is_empty() { p.quiet { "No problems found by the checks with a known result." } }
             @for root in unfolded { (section.render_root(root)) }
             @if !folded.is_empty() {
                 details #can-wait {

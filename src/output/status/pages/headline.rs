@@ -37,18 +37,8 @@ impl<'a> Headline<'a> {
         }
     }
 
-    /// Renders the headline so that no line ends between a number and its unit.
     pub(super) fn render(&self) -> Markup {
-        let text = truncate(self.as_str());
-        let words: Vec<&str> = text.split(' ').collect();
-        html! {
-            bdi {
-                @for (n, part) in words.chunk_by(|number, unit| is_quantity(number, unit)).enumerate() {
-                    @if n > 0 { " " }
-                    @if let [word] = part { (word) } @else { span.quantity { (part.join(" ")) } }
-                }
-            }
-        }
+        html! { bdi { (render_quantities(&truncate(self.as_str()))) } }
     }
 
     fn as_str(&self) -> &str {
@@ -68,6 +58,17 @@ impl<'a> Headline<'a> {
     /// Whether this is the headline of this finding.
     pub(super) fn is_about(&self, finding: &Finding) -> bool {
         matches!(self, Self::Finding(own) if std::ptr::eq(*own, finding))
+    }
+}
+
+/// Renders a text so that no line ends between a number and its unit.
+pub(super) fn render_quantities(text: &str) -> Markup {
+    let words: Vec<&str> = text.split(' ').collect();
+    html! {
+        @for (n, part) in words.chunk_by(|number, unit| is_quantity(number, unit)).enumerate() {
+            @if n > 0 { " " }
+            @if let [word] = part { (word) } @else { span.quantity { (part.join(" ")) } }
+        }
     }
 }
 

@@ -168,6 +168,25 @@ pub(super) fn render_command(line: &str) -> Markup {
     }
 }
 
+/// Renders a section that shows its `content` only if something is wrong. If it has a line that says that `all_is_well`, the content is
+/// folded below that line.
+pub(super) fn render_foldable_section(
+    id: &str,
+    heading: &str,
+    all_is_well: Option<&str>,
+    content: &Markup,
+) -> Markup {
+    let title = html! { h2 #{ (id) "-title" } { (heading) } };
+    html! {
+        section #(id) aria-labelledby={ (id) "-title" } {
+            @match all_is_well {
+                Some(line) => details #{ (id) "-folded" } { summary { (title) " " span.quiet { (line) } } (content) },
+                None => { (title) (content) }
+            }
+        }
+    }
+}
+
 pub(super) fn render_table_head(columns: &[&str]) -> Markup {
     html! { thead { tr { @for column in columns { th scope="col" { (column) } } } } }
 }

@@ -4,7 +4,7 @@
 
 use maud::{Markup, html};
 
-use super::html::{render_name, truncate};
+use super::html::{render_foldable_section, render_name, truncate};
 use crate::status::facts::agreeing_nodes::{AgreeingNodes, distinct_slot_maps, group_agreeing_nodes};
 use crate::status::facts::grouping::group_by_key;
 use crate::status::facts::node_facts::NOT_QUERIED;
@@ -28,34 +28,47 @@ pub(super) fn render_section(view: &ClusterView) -> Markup {
     let rows = group_rows(view, &groups, &order);
     let maps = distinct_slot_maps(view);
 
-    html! {
-        section #views aria-labelledby="views-title" {
-            h2 #views-title { "Reachability between nodes" }
-            (render_summary(view, maps.len()))
-            @if !columns.is_empty() {
-                div.scroll tabindex="0" role="group" aria-labelledby="views-title" {
-                    table.matrix {
-                        thead { tr {
-                            th scope="col" { "Seen by" }
-                            @for column in columns.iter().take(MAX_ROWS_AND_COLUMNS) { th scope="col" title=(truncate(&format_names(view, column))) { (format_heading(&order, column)) } }
-                            th scope="col" { "Slot map" }
-                        } }
-                        tbody {
-                            tr { th scope="row" { "this exporter" } @for column in columns.iter().take(MAX_ROWS_AND_COLUMNS) { (render_reachability_cell(view, column)) } td {} }
-                            @for row in rows.iter().take(MAX_ROWS_AND_COLUMNS) { (render_row(view, &groups, row, &columns, &order)) }
-                        }
+    let content = html! {
+        (render_summary(view, maps.len()))
+        @if !columns.is_empty() {
+            div.scroll tabindex="0" role="group" aria-labelledby="views-title" {
+                table.matrix {
+                    thead { tr {
+                        th scope="col" { "Seen by" }
+                        @for column in columns.iter().take(MAX_ROWS_AND_COLUMNS) { th scope="col" title=(truncate(&format_names(view, column))) { (format_heading(&order, column)) } }
+                        th scope="col" { "Slot map" }
+                    } }
+                    tbody {
+                        tr { th scope="row" { "this exporter" } @for column in columns.iter().take(MAX_ROWS_AND_COLUMNS) { (render_reachability_cell(view, column)) } td {} }
+                        @for row in rows.iter().take(MAX_ROWS_AND_COLUMNS) { (render_row(view, &groups, row, &columns, &order)) }
                     }
                 }
-                @if rows.len() > MAX_ROWS_AND_COLUMNS || columns.len() > MAX_ROWS_AND_COLUMNS {
-                    p.quiet { "First " (MAX_ROWS_AND_COLUMNS) " of " (format_count(rows.len(), "row")) " and " (format_count(columns.len(), "column")) "." }
-                }
-                p.quiet.legend {
-                    (render_legend_symbol("ok", "✓")) " not flagged " (render_legend_symbol("suspected", "?")) " PFAIL (fail?) " (render_legend_symbol("failed", "✕"))
-                    " FAIL (fail) " (render_legend_symbol("absent", "–")) " not in its node table " (render_legend_symbol("unreachable", "!")) " unreachable"
-                }
+            }
+            @if rows.len() > MAX_ROWS_AND_COLUMNS || columns.len() > MAX_ROWS_AND_COLUMNS {
+                p.quiet { "First " (MAX_ROWS_AND_COLUMNS) " of " (format_count(rows.len(), "row")) " and " (format_count(columns.len(), "column")) "." }
+            }
+            p.quiet {
+                (render_legend_symbol("ok", "✓")) " not flagged " (render_legend_symbol("suspected", "?")) " PFAIL (fail?) " (render_legend_symbol("failed", "✕"))
+                " FAIL (fail) " (render_legend_symbol("absent", "–")) " not in its node table " (render_legend_symbol("unreachable", "!")) " unreachable"
             }
         }
-    }
+    };
+
+    let is_well = maps.len() == 1 && is_everything_reachable(view, &groups);
+    let all_is_well = is_well.then_some("All nodes see each other as alive, and agree on the slots.");
+    render_foldable_section("views", "Reachability between nodes", all_is_well, &content)
+}
+
+/// Whether each cell of the matrix is good, and each seed belongs to the cluster.
+fn is_everything_reachable(view: &ClusterView, groups: &[AgreeingNodes]) -> bool {
+    let all_reply = view.members.iter().all(|member| member.is_up() && member.cluster_nodes().is_some());
+    let none_flagged =
+        groups.iter().flat_map(|group| &group.health).all(|flag| *flag == Some(FailureFlag::NotFlagged));
+    all_reply
+        && none_flagged
+        && view.partitions.len() == 1
+        && view.failed_seeds.is_empty()
+        && view.non_members.is_empty()
 }
 
 /// Summarises the matrix in sentences, and lists seeds and nodes that are not part of it.
@@ -79,6 +92,10 @@ fn render_summary(view: &ClusterView, slot_maps: usize) -> Markup {
                 1 => "All nodes have the same slot map.",
                 maps => { "The nodes disagree on slot owners: " (maps) " different slot maps." }
             }
+        }
+        @if view.facts.has_gossip && view.has_reply() {
+            @let votes = view.count_reachable_voting_primaries();
+            p.bad[votes < view.quorum()] { "Voting primaries that reply: " (votes) ". A failover needs " (view.quorum()) "." }
         }
         @if !oldest.is_zero() {
             p.quiet {

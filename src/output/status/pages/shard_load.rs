@@ -9,6 +9,7 @@ use std::cmp::Reverse;
 use maud::{Markup, html};
 
 use super::html::{render_badge, render_name, truncate};
+use super::step_line::GROWTH_STEPS;
 use crate::status::facts::shard_row::{ShardRow, list_rows};
 use crate::status::facts::shards::{Shard, find_severities};
 use crate::status::facts::verdict::Verdict;
@@ -27,9 +28,6 @@ const MAX_PLAIN_ROWS: usize = 8;
 
 /// Number of rows that are not folded in a larger cluster.
 const UNFOLDED_ROWS: usize = 5;
-
-/// The time range of the charts grows by this many steps (five minutes) at a time, until it covers the whole stored history.
-const GROWTH_STEPS: usize = 20;
 
 /// Number of steps that are drawn as one in a folded row, so that the page of a large cluster stays small.
 const FOLDED_RESOLUTION: usize = 4;

@@ -1,72 +1,57 @@
-//! Section "Shards and nodes" of a cluster's page: a table of all nodes, grouped by shard. Broken shards come first; in a large
-//! cluster the others are folded to one line each.
+//! Section "Shards" of a cluster's page: a table of all nodes, grouped by shard. Shards with a problem come first. In a large cluster,
+//! only these and the worst shard of each signal are unfolded.
 
 use std::collections::BTreeMap;
 
 use maud::{Markup, html};
 
-use super::html::{render_badge, render_name, render_table_head, truncate};
-use crate::status::facts::node_facts::{NOT_QUERIED, NodeFacts, format_bus_rate};
-use crate::status::facts::shards::{Shard, find_severities};
-use crate::status::facts::verdict::Verdict;
+use super::headline::render_quantities;
+use super::html::{render_name, render_table_head, truncate};
+use super::signals::{mark_finding, render_value};
+use crate::status::facts::cluster_facts::{ClusterFacts, ShardFacts};
+use crate::status::facts::node_facts::{NOT_QUERIED, NodeFacts};
+use crate::status::facts::signal_words::{format_key_count, format_memory};
 use rce_analysis::maintenance::ok_to_stop::{Answer, StopAnswer, StopSimulation};
 use rce_analysis::poll_result::PollResult;
+use rce_analysis::signals::Signal;
 use rce_cluster::model::cluster_nodes::Role;
-use rce_cluster::model::finding::Severity;
-use rce_cluster::model::formats::{format_bytes, format_response_time, format_seconds};
+use rce_cluster::model::formats::{format_bytes, format_response_time, format_seconds, format_short_percent};
 use rce_cluster::model::node_snapshot::PrimaryLink;
 use rce_cluster::model::plural::format_count;
-
-/// Up to this number of nodes no shard is folded.
-const MAX_UNFOLDED_NODES: usize = 9;
-
-/// Maximum number of broken shards that are not folded.
-const MAX_UNFOLDED_SHARDS: usize = 6;
 
 /// Maximum number of firing checks listed per node.
 const MAX_CHECKS: usize = 4;
 
 const COLUMNS: [&str; 8] =
-    ["Node", "Role", "State", "Config epoch", "Memory", "Response time", "Replication", "Bus messages"];
+    ["Node", "State", "Memory", "Keys", "Replication lag", "Fragmentation", "Gossip", "Response time"];
 
-pub(super) fn render_section(result: &PollResult, shards: &[Shard]) -> Markup {
-    let table = NodeRows { result, checks: checks_by_node(result), simulation: StopSimulation::new(result) };
-    let severities = find_severities(result, Severity::P2);
-    let mut shards: Vec<&Shard> = shards.iter().collect();
-    shards.sort_by_key(|shard| severities.get(&*shard.name).copied().unwrap_or(Severity::P3));
+/// Renders the section; nothing if no node is known.
+pub(super) fn render_section(result: &PollResult, facts: &ClusterFacts<'_>) -> Markup {
+    if facts.shards.is_empty() {
+        return html! {};
+    }
 
-    let broken = shards.iter().filter(|shard| severities.contains_key(&*shard.name)).count();
-    let is_small = result.view.members.len() <= MAX_UNFOLDED_NODES;
-    let (unfolded, folded) =
-        shards.split_at(if is_small { shards.len() } else { broken.min(MAX_UNFOLDED_SHARDS) });
-
+    let table = NodeRows { checks: checks_by_node(result), simulation: StopSimulation::new(result) };
+    let chosen = facts.choose_shards();
     html! {
         section #shards aria-labelledby="shards-title" {
-            h2 #shards-title { "Shards and nodes" }
-            p.quiet {
-                "Memory: used of maxmemory, or of the host's memory if maxmemory is not set. Bus messages: sent per second; \
-                 at this cluster size and node timeout a healthy node sends at most "
-                (format_bus_rate(result.view.max_bus_message_rate(result.view.node_timeout()))) "."
-            }
-            @if !unfolded.is_empty() { (table.render(unfolded)) }
-            @for shard in folded {
-                details.folded #{ "shard-" (result.view.members[shard.members[0]].id) } {
-                    summary { (render_shard_line(result, shard, severities.get(&*shard.name).copied())) }
-                    (table.render(&[shard]))
-                }
+            h2 #shards-title { "Shards" }
+            @if !chosen.hidden.is_empty() { p.quiet { "Shown first: shards with a problem, the fullest shard, and the worst in each signal." } }
+            (table.render(&chosen.shown))
+            @if let Some(hidden) = chosen.describe_hidden() {
+                details #more-shards { summary { (hidden) } (table.render(&chosen.hidden)) }
             }
         }
     }
 }
 
 struct NodeRows<'a> {
-    result: &'a PollResult,
     checks: BTreeMap<&'a str, Vec<&'static str>>,
     simulation: StopSimulation<'a>,
 }
 
 impl NodeRows<'_> {
-    fn render(&self, shards: &[&Shard]) -> Markup {
+    fn render(&self, shards: &[&ShardFacts<'_>]) -> Markup {
         html! {
             div.scroll tabindex="0" role="group" aria-labelledby="shards-title" {
                 table.nodes {
@@ -74,9 +59,8 @@ impl NodeRows<'_> {
                     @for shard in shards {
                         tbody {
                             tr.shard { th scope="rowgroup" colspan=(COLUMNS.len()) { (render_shard_heading(shard)) } }
-                            @for index in &shard.members {
-                                @let facts = NodeFacts::new(self.result, *index);
-                                (render_node(&facts, self.checks.get(&*facts.member.label), &self.simulation.stop(&[*index])))
+                            @for node in shard.nodes() {
+                                (render_node(node, shard, self.checks.get(&*node.member.label), &self.simulation.stop(&[node.index])))
                             }
                         }
                     }
@@ -86,28 +70,24 @@ impl NodeRows<'_> {
     }
 }
 
-/// Renders the line that stands for a folded shard.
-fn render_shard_line(result: &PollResult, shard: &Shard, severity: Option<Severity>) -> Markup {
-    let primary = NodeFacts::new(result, shard.members[0]);
-    html! {
-        span.swatch.{ "s" (shard.colour) } {} " " (render_name(&result.view.add_host_names(&primary.member.label))) " "
-        @if let Some(severity) = severity { (render_badge(Verdict::Firing(severity))) " " }
-        span.quiet {
-            (format_count(shard.slots.len(), "slot")) ", " (format_count(shard.members.len(), "node"))
-            @if let Some(used) = primary.memory_used { span.wide { ", " (format_bytes(used)) " of memory" } }
-        }
-    }
-}
-
-fn render_shard_heading(shard: &Shard) -> Markup {
+fn render_shard_heading(shard: &ShardFacts<'_>) -> Markup {
+    let primary = shard.primary.member;
     let short: String = shard.name.chars().take(8).collect();
+    let uncovered = shard.signals.coverage.map_or(0, |it| it.slots - it.covered);
+
     html! {
-        @if shard.slots.is_empty() {
-            "No slots"
+        @if primary.owns_slots() {
+            span.swatch.{ "s" (shard.colour) } {} " " (format_count(primary.slots.len(), "slot"))
+            @if uncovered > 0 { ", " span.bad { (uncovered) " uncovered" } }
         } @else {
-            span.swatch.{ "s" (shard.colour) } {} " " (format_count(shard.slots.len(), "slot")) " " (render_name(&shard.slots.to_string()))
+            "No slots"
         }
-        " " span.quiet title=(truncate(&shard.name)) { "shard " (render_name(&short)) }
+        " "
+        span.quiet {
+            @if primary.owns_slots() { (render_name(&primary.slots.to_string())) " · " }
+            span title=(truncate(&shard.name)) { "shard " (render_name(&short)) }
+            @if let Some(share) = shard.signals.hit_rate { " · " span.quantity { "hit rate " (format_short_percent(share)) } }
+        }
     }
 }
 
@@ -125,8 +105,14 @@ fn checks_by_node(result: &PollResult) -> BTreeMap<&str, Vec<&'static str>> {
     checks
 }
 
-fn render_node(facts: &NodeFacts<'_>, codes: Option<&Vec<&'static str>>, stop: &StopAnswer) -> Markup {
-    let member = facts.member;
+fn render_node(
+    facts: &NodeFacts<'_>,
+    shard: &ShardFacts<'_>,
+    codes: Option<&Vec<&'static str>>,
+    stop: &StopAnswer,
+) -> Markup {
+    let NodeFacts { member, signals, .. } = facts;
+    let or_missing = |value: Option<Markup>| value.unwrap_or_else(|| render_missing(facts));
     let codes = match codes {
         Some(codes) if member.owns_label => codes.as_slice(),
         _ => &[],
@@ -139,20 +125,24 @@ fn render_node(facts: &NodeFacts<'_>, codes: Option<&Vec<&'static str>>, stop: &
                 @if let Some(name) = facts.host_name { div { (render_name(name)) } }
                 @if let Some(address) = member.find_new_address() { div { "replies at " (render_name(&address.to_string())) } }
                 @if !member.owns_label { div.quiet { "id " (member.id) } }
-                @if let Some(version) = facts.version { div.quiet { "version " (render_name(version)) } }
+                div.quiet {
+                    (member.role.map_or("role unknown", Role::as_str))
+                    @if let Some(version) = facts.version { " · " (render_name(version)) }
+                    @if member.is_primary() { " · epoch " (member.config_epoch) }
+                }
             }
-            td { (member.role.map_or("unknown", Role::as_str)) }
             td {
-                (render_state(facts))
+                (render_state(facts, !codes.is_empty()))
                 @for code in codes.iter().take(MAX_CHECKS) { div { a href={ "#check-" (code) } { (code) } } }
                 @if codes.len() > MAX_CHECKS { div.quiet { "and " (codes.len() - MAX_CHECKS) " more" } }
                 div.quiet title=(truncate(&explain_stop_answer(stop))) { (summarize_stop_answer(stop)) }
             }
-            td { (member.config_epoch) }
             td { (render_memory(facts)) }
-            td { (facts.response_seconds.map_or_else(|| render_missing(facts), |response| html! { (format_response_time(response)) })) }
-            td { (render_replication(facts)) }
-            td { (facts.bus_messages_per_second.map_or_else(|| render_missing(facts), |sent| html! { (format_bus_rate(sent)) })) }
+            td { (or_missing(signals.keys.map(|keys| html! { (format_key_count(keys)) }))) }
+            td { (render_replication(facts, shard)) }
+            td { (or_missing(render_value(signals, Signal::Fragmentation))) }
+            td { (or_missing(render_value(signals, Signal::Gossip))) }
+            td { (or_missing(facts.response_seconds.map(|seconds| html! { (format_response_time(seconds)) }))) }
         }
     }
 }
@@ -167,7 +157,7 @@ fn render_missing(facts: &NodeFacts<'_>) -> Markup {
     html! { span.quiet title=(truncate(&reason)) { "–" span.hidden { " " (truncate(&reason)) } } }
 }
 
-fn render_state(facts: &NodeFacts<'_>) -> Markup {
+fn render_state(facts: &NodeFacts<'_>, has_findings: bool) -> Markup {
     let member = facts.member;
     let not_queried = member.snapshot.is_none();
     html! {
@@ -178,53 +168,56 @@ fn render_state(facts: &NodeFacts<'_>) -> Markup {
             div.bad { "not queried" }
             div.quiet { (NOT_QUERIED) }
         }
-        @if member.is_failed { div.bad { "FAIL by quorum" } }
-        @if member.flagged_by > 0 { div.bad { "flagged PFAIL or FAIL by " (format_count(member.flagged_by, "node")) } }
+        @if member.is_failed {
+            div.bad { "FAIL by quorum" }
+        } @else if member.flagged_by > 0 {
+            div.bad { "flagged PFAIL or FAIL by " (format_count(member.flagged_by, "node")) }
+        }
         @if facts.cluster_state_ok == Some(false) { div.bad { "reports cluster_state:fail" } }
-        @if facts.error.is_none() && !not_queried && !member.is_failed && member.flagged_by == 0 && facts.cluster_state_ok != Some(false) {
+        @if !has_findings && facts.error.is_none() && !not_queried && !member.is_failed && member.flagged_by == 0 && facts.cluster_state_ok != Some(false) {
             "ok"
         }
     }
 }
 
 fn render_memory(facts: &NodeFacts<'_>) -> Markup {
-    let Some(used) = facts.memory_used else { return render_missing(facts) };
-    let usage =
-        facts.memory_limit.filter(|limit| *limit > 0).map(|limit| (limit, used as f64 / limit as f64));
+    let Some(memory) = facts.signals.memory else { return render_missing(facts) };
     html! {
-        (format_bytes(used))
-        @if let Some((limit, ratio)) = usage {
-            " of " (format_bytes(limit))
+        (render_quantities(&format_memory(memory)))
+        @if let Some(share) = memory.share() {
+            @if !memory.has_maxmemory { " " span.quiet title="The node has no maxmemory." { "(host)" } }
             svg.bar viewBox="0 0 100 4" preserveAspectRatio="none" aria-hidden="true" {
-                rect.full[ratio > 0.8] width=(format!("{:.0}", (ratio * 100.0).min(100.0))) height="4" {}
+                rect.full[share > 0.8] width=(format!("{:.0}", (share * 100.0).min(100.0))) height="4" {}
             }
         }
+        @if let Some(seconds) = facts.signals.full_in_seconds { div.bad { "full in about " (format_seconds(seconds)) } }
     }
 }
 
-fn render_replication(facts: &NodeFacts<'_>) -> Markup {
-    let Some(replication) = facts.replication else { return render_missing(facts) };
+/// Renders the lag and the link of a replica. The cell of a primary is empty, unless it has no replica.
+fn render_replication(facts: &NodeFacts<'_>, shard: &ShardFacts<'_>) -> Markup {
+    if facts.member.is_primary() {
+        return html! { @if shard.replicas.is_empty() { span.quiet { "no replica" } } };
+    }
+
+    let link = facts.replication.and_then(|replication| replication.link.as_ref());
+    let other_primary = facts.primary.filter(|primary| primary.id != shard.primary.member.id);
     html! {
-        @match &replication.link {
-            None => (format_count(replication.replicas.len(), "replica")),
-            Some(link) => {
-                (render_link_state(link))
-                @if let Some(lag) = facts.lag { div { (lag) " behind" } }
-                @if let Some(primary) = facts.primary { div.quiet { "primary " (render_name(&primary.label)) } }
-            }
+        @match facts.signals.lag {
+            Some(it) if it.lag.bytes > 0 => (mark_finding(&facts.signals, Signal::Lag, &format!("{} behind", it.lag))),
+            _ => (render_value(&facts.signals, Signal::Lag).unwrap_or_else(|| render_missing(facts))),
         }
+        @if let Some(link) = link.filter(|link| !link.up) { div.bad { (describe_broken_link(link)) } }
+        @if let Some(primary) = other_primary { div.quiet { "primary " (render_name(&primary.label)) } }
     }
 }
 
-fn render_link_state(link: &PrimaryLink) -> Markup {
-    html! {
-        @match (link.up, link.sync_in_progress, link.down_seconds) {
-            (true, ..) => "link up",
-            (false, true, _) => span.bad { "full sync, " (format_bytes(link.sync_read_bytes)) " read" },
-            (false, false, Some(down)) => span.bad { "link down for " (format_seconds(down as f64)) },
-            (false, false, None) => span.bad { "link down" },
-        }
+fn describe_broken_link(link: &PrimaryLink) -> String {
+    if link.sync_in_progress {
+        return format!("full sync, {} read", format_bytes(link.sync_read_bytes));
     }
+    link.down_seconds
+        .map_or("link down".to_owned(), |down| format!("link down for {}", format_seconds(down as f64)))
 }
 
 /// Summarises in a few words whether one node may be stopped.

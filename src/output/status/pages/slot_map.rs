@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use maud::{Markup, html};
 
-use super::html::truncate;
+use super::html::{render_foldable_section, truncate};
 use crate::status::facts::node_facts::node_label;
 use crate::status::facts::shards::Shard;
 use crate::status::facts::text::format_covered_slots;
@@ -44,36 +44,35 @@ impl Highlight {
     }
 }
 
-/// Renders the section: the highlighted slots as a list, then the map.
+/// Renders the section: the highlighted slots as a list, then the map. Without highlights it is folded.
 pub(super) fn render_section(result: &PollResult, shards: &[Shard]) -> Markup {
     let marks = find_highlights(result);
-    html! {
-        section #slots aria-labelledby="slots-title" {
-            h2 #slots-title { "Slots" }
-            p.bad[result.view.coverage.count_uncovered() > 0] {
-                @match format_covered_slots(result) {
-                    Some(covered) => { (covered) " slots covered." }
-                    None => "Too few nodes reply, so it is unknown which slots are covered.",
-                }
-                @if marks.is_empty() && result.has_majority { " No slot conflicts, no open migrations." }
+    let coverage = match format_covered_slots(result) {
+        Some(covered) => format!("{covered} slots covered."),
+        None => "Too few nodes reply, so it is unknown which slots are covered.".to_owned(),
+    };
+    let is_well = marks.is_empty() && result.has_majority && result.uncovered.is_some();
+    let all_is_well = is_well.then(|| format!("{coverage} No slot conflicts, no open migrations."));
+
+    let content = html! {
+        @if !is_well { p.bad[result.view.coverage.count_uncovered() > 0] { (coverage) } }
+        ul.marks {
+            @for (mark, slots) in marks.iter().rev() {
+                @let (class, text) = mark.parts();
+                li { span.swatch.(class) {} " " b { (format_count(slots.len(), "slot")) } ", " bdi { (truncate(text)) } ": " code { (truncate(&slots.to_string())) } }
             }
-            ul.marks {
-                @for (mark, slots) in marks.iter().rev() {
-                    @let (class, text) = mark.parts();
-                    li { span.swatch.(class) {} " " b { (format_count(slots.len(), "slot")) } ", " bdi { (truncate(text)) } ": " code { (truncate(&slots.to_string())) } }
-                }
-            }
-            div.map {
-                ol.axis aria-hidden="true" { @for slot in [0, 4096, 8192, 12288] { li { (slot) } } }
-                svg viewBox={ "0 0 " (SLOTS_PER_ROW) " " (SLOT_COUNT / SLOTS_PER_ROW) } preserveAspectRatio="none" role="img"
-                    aria-labelledby="slots-title" {
-                    (render_shards(&result.view, shards))
-                    (render_highlights(&marks))
-                }
-            }
-            p #slot-info .quiet aria-live="off" { "Point at a slot to see its range and owner. One row is " (SLOTS_PER_ROW) " slots." }
         }
-    }
+        div.map {
+            ol.axis aria-hidden="true" { @for slot in [0, 4096, 8192, 12288] { li { (slot) } } }
+            svg viewBox={ "0 0 " (SLOTS_PER_ROW) " " (SLOT_COUNT / SLOTS_PER_ROW) } preserveAspectRatio="none" role="img"
+                aria-labelledby="slots-title" {
+                (render_shards(&result.view, shards))
+                (render_highlights(&marks))
+            }
+        }
+        p #slot-info .quiet aria-live="off" { "Point at a slot to see its range and owner. One row is " (SLOTS_PER_ROW) " slots." }
+    };
+    render_foldable_section("slots", "Slot map", all_is_well.as_deref(), &content)
 }
 
 fn render_shards(view: &ClusterView, shards: &[Shard]) -> Markup {

@@ -1,4 +1,4 @@
-//! The start page: one row per cluster, worst first.
+//! The start page: one row per cluster, the greatest harm first.
 
 use std::cmp::Reverse;
 
@@ -8,12 +8,14 @@ use super::cluster_filter::ClusterFilter;
 use super::headline::Headline;
 use super::html::{Page, render_badge, render_name, render_table_head, render_time_ago, verdict_class};
 use super::incidents;
+use super::signals::render_cluster_value;
 use crate::status::ClusterStatus;
 use crate::status::facts::impact::format_impact;
 use crate::status::facts::paths::encode_path_segment;
-use crate::status::facts::text::format_covered_slots;
+use crate::status::facts::urgency::Urgency;
 use crate::status::facts::verdict::{Verdict, worst_verdict};
 use rce_analysis::poll_result::PollResult;
+use rce_analysis::signals::{Signal, Signals};
 use rce_cluster::model::finding::Severity;
 use rce_cluster::model::plural::{choose_form, format_count};
 use rce_diagnosis::advice::Causes;
@@ -21,15 +23,27 @@ use rce_diagnosis::advice::Causes;
 /// Seconds between two refreshes until a cluster has a result with its own interval.
 const DEFAULT_REFRESH_SECONDS: f64 = 5.0;
 
-const COLUMNS: [&str; 7] =
-    ["Verdict", "Cluster", "Findings", "Nodes reachable", "Slots covered", "Last poll", "Metrics"];
+const COLUMNS: [&str; 10] = [
+    "Verdict",
+    "Cluster",
+    "Findings",
+    "Slot coverage",
+    "Lag",
+    "Fragmentation",
+    "Gossip",
+    "Nodes up",
+    "Last poll",
+    "Metrics",
+];
 
 /// Renders the start page for the clusters that a filter selects. `reload` is whether `POST /-/reload` is enabled.
 pub fn render_start_page(clusters: &[ClusterStatus<'_>], filter: &ClusterFilter, reload: bool) -> String {
     let selected = clusters.iter().filter(|status| filter.matches(status.labels));
     let mut rows: Vec<_> = selected.map(|status| (status.verdict(), status)).collect();
-    // A stable sort: clusters with the same verdict keep the order of the configuration.
-    rows.sort_by_key(|(verdict, status)| Reverse((verdict.rank(), status.is_stale())));
+    // A stable sort: clusters that are equally urgent keep the order of the configuration.
+    rows.sort_by_cached_key(|(verdict, status)| {
+        Reverse((Urgency::new(*verdict, status.recent_result()), status.is_stale()))
+    });
 
     let worst = worst_verdict(rows.iter().map(|(verdict, _)| *verdict));
     let unhealthy = rows.iter().filter(|(verdict, _)| *verdict != Verdict::Ok).count();
@@ -87,7 +101,7 @@ fn render_row(verdict: Verdict, status: &ClusterStatus<'_>) -> Markup {
             }
             @match status.result {
                 Some(result) => (render_state(result, status)),
-                None => td colspan="4" { "first poll still running" },
+                None => td colspan="7" { "first poll still running" },
             }
             td { a href={ "/metrics?cluster=" (encode_path_segment(status.name)) } { "metrics" span.hidden { " of " (render_name(status.name)) } } }
         }
@@ -98,10 +112,12 @@ fn render_state(result: &PollResult, status: &ClusterStatus<'_>) -> Markup {
     let view = &result.view;
     let reachable = view.count_reachable();
     let known = view.members.len().max(view.failed_seeds.len());
+    let signals = if status.is_stale() { Signals::default() } else { result.measure_signals().cluster };
+
     html! {
         td { @if status.is_stale() { b { "Stale data, as of the last poll: " } } (render_headline(result)) (incidents::render_last(status)) }
+        @for signal in Signal::ALL { td.reading { (render_cluster_value(view, &signals, signal)) } }
         td.bad[reachable < known || known == 0] { (reachable) " of " (known) }
-        td.bad[view.coverage.count_uncovered() > 0] { (format_covered_slots(result).as_deref().unwrap_or("unknown")) }
         td.bad[status.is_stale()] { (render_time_ago(view.polled_at, status.now)) @if status.is_stale() { ", stale" } }
     }
 }

@@ -4,20 +4,20 @@
 //! Each block is a function that adds its lines to a `Screen`, and adds nothing if it has nothing to show.
 
 mod gaps;
-mod node_names;
 mod problems;
 mod screen;
-mod shard_rows;
-mod shard_table;
 
 use std::cmp::Reverse;
 
-use super::check_report::{BOLD, list_verdict_parts};
+use super::check_report::list_verdict_parts;
 use super::paste::{list_paste_verdict_parts, list_refusals};
+use super::shard_table::ShardTable;
+use super::style::BOLD;
 use super::watched_keys::list_watched_key_lines;
 use crate::status::facts::open_migrations::{format_migrations, format_running_reshard};
 use crate::status::facts::problems::list_problems;
 use crate::status::facts::seeds::are_seeds_unreachable;
+use crate::status::facts::urgency::Urgency;
 use crate::status::facts::verdict::{Verdict, compute_verdict};
 use rce_analysis::paste::PasteResult;
 use rce_analysis::poll_result::PollResult;
@@ -43,7 +43,7 @@ impl BriefOptions {
     /// Returns the report on clusters. The worst cluster comes first, and only its most urgent problem has steps.
     pub fn render<'a>(&self, results: impl Iterator<Item = &'a PollResult>) -> String {
         let mut results = Vec::from_iter(results);
-        results.sort_by_cached_key(|result| Reverse(compute_verdict(result).rank()));
+        results.sort_by_cached_key(|result| Reverse(Urgency::new(compute_verdict(result), Some(result))));
         let Some((worst, others)) = results.split_first() else { return String::new() };
 
         let mut screen = Screen::new(self);
@@ -66,7 +66,7 @@ impl BriefOptions {
         screen.add_verdict(&list_paste_verdict_parts(paste, &self.text));
 
         add_refusals(&mut screen, paste);
-        shard_table::add_table(&mut screen, result);
+        add_table(&mut screen, result);
         problems::add_problems(&mut screen, result, true);
         gaps::add_notes(&mut screen, result);
         gaps::add_paste_limits(&mut screen, paste);
@@ -79,7 +79,7 @@ fn add_cluster(screen: &mut Screen<'_>, result: &PollResult, has_steps: bool) {
     screen.begin_block();
     screen.add_verdict(&list_verdict_parts(result, screen.style()));
 
-    shard_table::add_table(screen, result);
+    add_table(screen, result);
     add_migrations(screen, result);
     add_watched_keys(screen, result);
     problems::add_problems(screen, result, has_steps);
@@ -87,6 +87,21 @@ fn add_cluster(screen: &mut Screen<'_>, result: &PollResult, has_steps: bool) {
     if !are_seeds_unreachable(result) {
         gaps::add_unknown_checks(screen, result);
         gaps::add_notes(screen, result);
+    }
+}
+
+fn add_table(screen: &mut Screen<'_>, result: &PollResult) {
+    let table = ShardTable::new(result, screen.style(), Some(screen.width()));
+    if table.lines.is_empty() {
+        return;
+    }
+
+    screen.begin_block();
+    for line in &table.lines {
+        screen.add_line(line);
+    }
+    for remark in &table.remarks {
+        screen.add_note(remark);
     }
 }
 

@@ -6,6 +6,8 @@ use std::sync::Arc;
 use itertools::Itertools;
 
 use super::lines::{write_line, write_list};
+use super::shard_table::ShardTable;
+use super::style::{BOLD, CYAN, PART_GAP, TextOptions};
 use super::watched_keys::list_watched_key_lines;
 use crate::status::facts::check_results::{
     ReportedFinding, findings_by_severity, not_applicable_checks, unknown_checks,
@@ -16,23 +18,16 @@ use crate::status::facts::problems::{
 };
 use crate::status::facts::seeds::{are_seeds_unreachable, list_seed_advice};
 use crate::status::facts::text::{format_covered_slots, write_to_string};
-use crate::status::facts::verdict::{Verdict, compute_verdict};
+use crate::status::facts::verdict::compute_verdict;
 use crate::status::facts::{impact, open_migrations};
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::control_characters::replace_control_characters;
-use rce_cluster::model::finding::{EvidenceValue, Finding, Severity, list_shown_evidence};
+use rce_cluster::model::finding::{EvidenceValue, Finding, list_shown_evidence};
 use rce_cluster::model::formats::{format_seconds, join_first};
 use rce_cluster::model::plural::format_count;
 use rce_diagnosis::advice::{self, MarkedStep, Reader, ShellCommand};
 use rce_diagnosis::checks::{CheckResult, Note};
-
-/// Parameters of the ANSI sequences for summaries and for commands.
-pub(super) const BOLD: &str = "1";
-pub(super) const CYAN: &str = "36";
-
-/// The separator between the parts of the report's first line.
-pub(super) const PART_GAP: &str = "   ";
 
 /// The remark below the steps of a problem whose other nodes need different steps.
 pub(super) const STEPS_OF_FIRST_NODE: &str =
@@ -41,52 +36,10 @@ pub(super) const STEPS_OF_FIRST_NODE: &str =
 /// Precedes the text of a last resort.
 pub(super) const LAST_RESORT: &str = "Last resort, not a next step:";
 
-/// What the text depends on besides the results.
-#[derive(Clone, Debug, Default)]
-pub struct TextOptions {
-    /// Whether to use ANSI colours.
-    pub has_colours: bool,
-    /// Whether the command has made the polls itself, so that it cannot know for how long a problem has lasted.
-    pub is_live: bool,
-    /// Scheme, host and port of the exporter that serves the runbooks.
-    pub exporter_url: String,
-}
-
 impl TextOptions {
     /// Returns the report as text.
     pub fn render<'a>(&self, mut results: impl Iterator<Item = &'a PollResult>) -> String {
         write_to_string(|out| results.try_for_each(|result| write_cluster(out, result, self)))
-    }
-
-    pub(super) fn paint_verdict(&self, verdict: Verdict) -> String {
-        self.paint(style_of(verdict), verdict.as_str())
-    }
-
-    /// Returns the priority and the code of a check, such as `P1 split_brain`.
-    pub(super) fn paint_check(&self, check_result: &CheckResult) -> String {
-        let title = format!("{} {}", check_result.severity.as_str(), check_result.check.code);
-        self.paint(style_of(Verdict::Firing(check_result.severity)), &title)
-    }
-
-    /// Returns the summary of a finding, with the headline in bold.
-    pub(super) fn paint_summary(&self, finding: &Finding) -> String {
-        let details = replace_control_characters(finding.details());
-        format!("{} {details}", self.paint(BOLD, &finding.headline)).trim_end().to_owned()
-    }
-
-    pub(super) fn paint(&self, style: &str, text: &str) -> String {
-        let text = replace_control_characters(text);
-        if self.has_colours { format!("\x1b[{style}m{text}\x1b[0m") } else { text.into_owned() }
-    }
-}
-
-pub(super) fn style_of(verdict: Verdict) -> &'static str {
-    match verdict {
-        Verdict::Firing(Severity::P1) => "1;31",
-        Verdict::Firing(Severity::P2) => "1;33",
-        Verdict::Firing(Severity::P3) => "33",
-        Verdict::Ok => "1;32",
-        Verdict::Unknown => "1;35",
     }
 }
 
@@ -124,6 +77,7 @@ fn write_cluster(out: &mut String, result: &PollResult, options: &TextOptions) -
     }
 
     write_all_findings(out, result, options)?;
+    write_table(out, result, options)?;
     write_list(out, "open migrations", open_migrations::format_migrations(result))?;
     write_list(out, "speed of migrations", open_migrations::format_transfers(result))?;
     write_list(out, "watched keys", list_watched_key_lines(view, MAX_WATCHED_KEYS).into_iter())?;
@@ -146,6 +100,16 @@ fn write_cluster(out: &mut String, result: &PollResult, options: &TextOptions) -
         list_by_reason(not_applicable_checks(result)),
     )?;
     writeln!(out)
+}
+
+/// Writes the table with all shards. It follows the findings, because a large cluster has hundreds of lines.
+pub(super) fn write_table(out: &mut String, result: &PollResult, options: &TextOptions) -> std::fmt::Result {
+    let ShardTable { lines, remarks } = ShardTable::new(result, options, None);
+    if lines.is_empty() {
+        return Ok(());
+    }
+
+    writeln!(out, "\n{}", lines.iter().chain(&remarks).join("\n"))
 }
 
 /// Writes one message for a cluster of which no node is known. The consequences, the evidence and the note would only repeat it.

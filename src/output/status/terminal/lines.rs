@@ -14,3 +14,13 @@ pub(super) fn write_list(out: &mut String, heading: &str, lines: impl Iterator<I
     let lines: Vec<_> = lines.map(|line| replace_control_characters(&line).into_owned()).collect();
     if lines.is_empty() { Ok(()) } else { writeln!(out, "\n{heading}:\n  {}", lines.join("\n  ")) }
 }
+
+/// Writes `a`, `a and b`, or `a, b, and c`. Returns `None` for an empty list.
+pub(super) fn join_with_and(parts: &[String]) -> Option<String> {
+    match parts {
+        [] => None,
+        [only] => Some(only.clone()),
+        [first, second] => Some(format!("{first} and {second}")),
+        [others @ .., last] => Some(format!("{}, and {last}", others.join(", "))),
+    }
+}

@@ -2,8 +2,9 @@
 
 use std::fmt::Write;
 
-use super::check_report::{PART_GAP, TextOptions, list_by_reason, write_all_findings, write_note};
+use super::check_report::{list_by_reason, write_all_findings, write_note, write_table};
 use super::lines::write_list;
+use super::style::{PART_GAP, TextOptions};
 use crate::status::facts::check_results::unknown_checks;
 use crate::status::facts::grouping::group_by_key;
 use crate::status::facts::text::write_to_string;
@@ -25,6 +26,7 @@ pub fn render_paste_text(paste: &PasteResult, options: &TextOptions) -> String {
 
         write_list(out, "files that a server refuses", list_refusals(paste).into_iter())?;
         write_all_findings(out, result, options)?;
+        write_table(out, result, options)?;
         for note in &result.notes {
             write_note(out, note, &result.view)?;
         }

@@ -12,7 +12,10 @@ use rce_cluster::model::time::MonotonicTime;
 pub const STEP_SECONDS: u64 = 15;
 
 /// Number of steps that are kept, the current one included.
-pub(crate) const MAX_STEPS: usize = 120;
+pub const MAX_STEPS: usize = 120;
+
+/// If two polls are more than this many poll intervals apart, the charts show a gap between them.
+pub const MAX_PAUSE_INTERVALS: f64 = 1.5;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Figure {
@@ -117,7 +120,7 @@ pub struct ShardSeries {
 
 impl ShardSeries {
     /// The number of the step that contains a time.
-    pub(crate) fn to_step(time: MonotonicTime) -> u64 {
+    pub fn to_step(time: MonotonicTime) -> u64 {
         time.0 / (STEP_SECONDS * 1_000_000)
     }
 

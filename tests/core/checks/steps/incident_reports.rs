@@ -209,12 +209,13 @@ fn shards_keep_their_colours_when_slots_move() {
 
 #[test]
 fn broken_shard_comes_first_and_healthy_ones_are_folded() {
-    let cluster = Cluster::healthy(6, 1).kill("r5").seen_by_all("r5", FailureFlag::Fail);
+    let cluster = Cluster::healthy(12, 1).kill("r5").seen_by_all("r5", FailureFlag::Fail);
     let page = page(&analyze(&cluster));
 
     assert!(page.class("nodes").next().unwrap().text.contains("FAIL by quorum"));
-    assert_eq!(page.class("folded").count(), 5);
-    assert!(page.class("folded").all(|shard| !shard.text.contains("FAIL by quorum")));
+    let folded = &page.id("more-shards").unwrap().text;
+    assert!(folded.starts_with("9 more shards, none with a problem"), "{folded}");
+    assert!(!folded.contains("FAIL by quorum"));
 }
 
 #[test]

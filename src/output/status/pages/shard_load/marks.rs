@@ -7,10 +7,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use itertools::Itertools;
 use maud::{Markup, html};
 
-use super::chart::draw_vertical_line;
 use crate::status::facts::shards::Shard;
 use crate::status::pages::events::{Ending, group_events, render_events, render_reshard};
 use crate::status::pages::html::render_time_ago;
+use crate::status::pages::step_line::draw_vertical_line;
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::event_log::{Event, EventLog, LoggedEvent, NodeChange, TopologyChange};

@@ -11,7 +11,8 @@ use crate::status::facts::problems::{
     Problem, Summary, describe_consequences, list_problems, list_summaries,
 };
 use crate::status::facts::seeds::{are_seeds_unreachable, list_seed_advice};
-use crate::status::terminal::check_report::{BOLD, LAST_RESORT, STEPS_OF_FIRST_NODE};
+use crate::status::terminal::check_report::{LAST_RESORT, STEPS_OF_FIRST_NODE};
+use crate::status::terminal::style::BOLD;
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::finding::situation::NO_SEED_REPLIES;
 use rce_cluster::model::plural::format_count;

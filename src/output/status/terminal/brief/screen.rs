@@ -3,7 +3,8 @@
 use textwrap::core::{Word, display_width};
 use textwrap::{Options, WordSeparator, WordSplitter, WrapAlgorithm};
 
-use crate::status::terminal::check_report::{CYAN, PART_GAP, TextOptions};
+use crate::status::terminal::lines::join_with_and;
+use crate::status::terminal::style::{CYAN, PART_GAP, TextOptions};
 use rce_cluster::model::control_characters::replace_control_characters;
 use rce_cluster::model::plural::format_count;
 use rce_diagnosis::advice::{ShellCommand, is_caution};
@@ -20,6 +21,11 @@ pub struct BriefOptions {
     pub width: usize,
     /// Whether the line with the verdict may be wrapped. Scripts read it as one line.
     pub wraps_verdict: bool,
+}
+
+impl BriefOptions {
+    /// The width if neither a terminal nor `COLUMNS` has one.
+    pub const DEFAULT_WIDTH: usize = 100;
 }
 
 pub(super) struct Screen<'a> {
@@ -180,16 +186,6 @@ impl Omitted {
             parts.push(format!("{} without a result", format_count(self.checks_without_result, "check")));
         }
         parts
-    }
-}
-
-/// Writes `a`, `a and b`, or `a, b, and c`. Returns `None` for an empty list.
-pub(super) fn join_with_and(parts: &[String]) -> Option<String> {
-    match parts {
-        [] => None,
-        [only] => Some(only.clone()),
-        [first, second] => Some(format!("{first} and {second}")),
-        [others @ .., last] => Some(format!("{}, and {last}", others.join(", "))),
     }
 }
 

@@ -1,11 +1,10 @@
-//! How the table of the shards names a node and its state.
+//! How the table of the shards names a node.
 
 use std::collections::BTreeMap;
 
 use rce_analysis::poll_result::PollResult;
-use rce_cluster::model::cluster_nodes::{FailureFlag, NodeId, Role};
+use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
-use rce_cluster::model::errors::ErrorCause;
 use rce_cluster::model::finding::role;
 use rce_diagnosis::checks::SPLIT_BRAIN;
 
@@ -75,48 +74,4 @@ pub(super) fn find_sides(result: &PollResult) -> BTreeMap<NodeId, &'static str> 
         }
     }
     sides
-}
-
-/// Returns what is wrong with a node, in one or two words; `None` if nothing is.
-pub(super) fn describe_state(view: &ClusterView, member: &Member) -> Option<&'static str> {
-    if member.is_loading() {
-        return Some("loading");
-    }
-    if !view.is_pasted && !member.is_up() {
-        return Some(describe_missing_reply(view, member));
-    }
-
-    if member.is_failed {
-        return Some("FAIL");
-    }
-    // The nodes of a cut-off minority flag all others, so only the table of the majority counts.
-    if view.reference_row(member.id).is_some_and(|row| row.failure_flag != FailureFlag::NotFlagged) {
-        return Some("suspected");
-    }
-
-    match member.link() {
-        Some(link) if link.sync_in_progress => Some("syncing"),
-        Some(link) if !link.up && member.role == Some(Role::Replica) => Some("link down"),
-        _ => None,
-    }
-}
-
-fn describe_missing_reply(view: &ClusterView, member: &Member) -> &'static str {
-    if member.is_busy() {
-        return "busy";
-    }
-    if member.error_cause().is_some_and(ErrorCause::is_login_failure) {
-        return "no login";
-    }
-    if member.target.is_none() {
-        return "no address";
-    }
-    if member.snapshot.is_none() {
-        return "not queried";
-    }
-    if view.is_stopped(member) {
-        return "down";
-    }
-
-    if member.is_failed { "FAIL" } else { "no reply" }
 }
