@@ -5,6 +5,7 @@
 mod access;
 mod announced_addresses;
 mod browser;
+mod browser_pictures;
 mod compared_with_redis_cli;
 mod credential_rotation;
 mod denied_settings;
