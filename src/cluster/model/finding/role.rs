@@ -54,6 +54,9 @@ pub const IDLE: &str = "IDLE";
 /// The role of nodes that the steps bring back into the cluster.
 pub const JOINING: &str = "JOINING";
 
+/// The role of a replica with keys in slots that its shard does not own. No client can read them.
+pub const HIDING: &str = "HIDING";
+
 /// The role of nodes that may still have the keys that their primary lacks.
 pub const KEEPER: &str = "KEEPER";
 

@@ -37,16 +37,17 @@ pub(super) fn save_copy(call: &Call<'_>) -> Finding {
     }
 
     // A node that has lost keys must not write its RDB file, which may still have them.
-    let (hiding, running): (Vec<_>, Vec<_>) = running
-        .into_iter()
-        .partition(|node| may_withhold_keys(node, call.view) && !call.has_role(node, role::LOST_KEYS));
+    let (hiding, running): (Vec<_>, Vec<_>) = running.into_iter().partition(|node| {
+        let may_hide = call.has_role(node, role::HIDING) || may_withhold_keys(node, call.view);
+        may_hide && !call.has_role(node, role::LOST_KEYS)
+    });
     let mut unheld = away.clone();
     unheld.retain(|node| call.has_role(node, role::MISSED_DELETION) && !call.view.is_stopped(node));
 
     Finding::default()
         .with_nodes("UNHELD", unheld)
         .with_nodes(role::RUNNING, running)
-        .with_nodes("HIDING", hiding)
+        .with_nodes(role::HIDING, hiding)
         .with_nodes("AWAY", away)
         .with_nodes(role::EMPTIED, emptied)
 }

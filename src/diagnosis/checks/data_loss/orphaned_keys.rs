@@ -142,7 +142,7 @@ fn build_finding(context: &Context<'_>, member: &Member, orphans: &OrphanedKeys)
         .with_evidence("slots_have_owner", true);
 
     if !member.is_primary() {
-        return Some(finding.in_situation("node_has_become_a_replica"));
+        return Some(finding.with_nodes(role::HIDING, [member]).in_situation("node_has_become_a_replica"));
     }
 
     // If the server hides its orphaned keys, they can be in any slot that the node does not own.

@@ -159,7 +159,10 @@ fn node_that_has_become_a_replica_is_saved_until_it_has_copied_its_primary() {
 
     let waiting = polls.poll(&demoted.clone().link("m1", Link::Down { seconds: 3 }));
     assert_eq!(waiting.finding("orphaned_keys").situation, "node_has_become_a_replica");
-    waiting.assert_steps("orphaned_keys", &["Save the keys of `10.0.0.1:6379`", "Decide whether"]);
+    waiting.assert_steps(
+        "orphaned_keys",
+        &["Save `10.0.0.1:6379` to disk", "Copy the RDB file", "Decide whether"],
+    );
 
     let linked = polls.poll(&demoted);
     assert!(linked.0.history.nodes_to_count.contains(&demoted.id("r1")));
