@@ -1,13 +1,22 @@
 //! Says what cannot be told from the pasted replies.
 
+use std::collections::BTreeMap;
+
 use super::MAX_SKIPPED;
 use super::completeness::{Certainty, Completeness};
 use super::nodes::PastedNode;
 use super::parts::{ReplyKind, Skipped};
 use crate::poll_result::PollResult;
+use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::formats::join_first;
+use rce_cluster::model::plural::format_count;
+use rce_cluster::model::slots::SlotSet;
 
 /// Maximum number of open migrations that are named. The JSON report lists all of them.
 const MAX_MIGRATIONS: usize = 10;
+
+/// Maximum number of slots that are named for one migration.
+const MAX_SLOTS: usize = 10;
 
 /// Returns one entry for each limit, in whole sentences.
 pub(super) fn describe_limits(
@@ -59,14 +68,35 @@ pub(super) fn describe_limits(
         ));
     }
 
-    for open in result.view.open_migrations().into_iter().take(MAX_MIGRATIONS) {
-        let [source, target] = [open.source, open.target].map(|id| {
-            id.and_then(|id| result.view.member(id)).map_or("an unknown node", |member| &*member.label)
-        });
-        limits.push(format!(
-            "A migration from {source} to {target} is open: {}. It is stuck if a later CLUSTER NODES shows the same slots in brackets.",
-            open.slots
+    limits.extend(describe_migrations(&result.view));
+    limits
+}
+
+/// Returns one entry for each pair of nodes with open slots.
+fn describe_migrations(view: &ClusterView) -> Vec<String> {
+    let mut slots_by_ends: BTreeMap<_, SlotSet> = BTreeMap::new();
+    for open in view.open_migrations() {
+        let ends = [open.source, open.target]
+            .map(|id| id.and_then(|id| view.member(id)).map_or("an unknown node", |member| &*member.label));
+        slots_by_ends.entry(ends).or_default().insert_all(&open.slots);
+    }
+
+    let mut entries = Vec::new();
+    for ([source, target], slots) in slots_by_ends.iter().take(MAX_MIGRATIONS) {
+        let count = format_count(slots.len(), "slot");
+        let numbers = join_first(&Vec::from_iter(slots.iter()), MAX_SLOTS);
+        entries.push(format!(
+            "A migration of {count} from {source} to {target} is open: {numbers}. It is stuck if a later CLUSTER NODES shows the same \
+             slots in brackets."
         ));
     }
-    limits
+
+    let others = SlotSet::union_of(slots_by_ends.values().skip(MAX_MIGRATIONS));
+    if !others.is_empty() {
+        entries.push(format!(
+            "Migrations between other nodes have {} open.",
+            format_count(others.len(), "further slot")
+        ));
+    }
+    entries
 }

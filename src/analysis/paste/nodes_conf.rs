@@ -56,9 +56,9 @@ impl Refusal {
         self.fault.find_refusing().list_names()
     }
 
-    /// Whether the fault is damage to the file. The only other fault is a valid field that Valkey writes and other servers do not know.
+    /// Whether the fault is damage to the file. A field that only Valkey or a newer server writes is no damage.
     pub(super) fn is_damage(&self) -> bool {
-        !matches!(self.fault, Fault::FieldOfValkey(_))
+        !matches!(self.fault, Fault::FieldOfValkey(_) | Fault::UnknownField)
     }
 }
 

@@ -163,7 +163,17 @@ fn info_belongs_to_the_node_of_its_prompt_heading_or_table() {
 fn open_slot_is_named() {
     let open = format!("0-5460 [42->-{}]", "b".repeat(40));
     judge(&table('a', &[('a', "0-5460", &open)]))
-        .assert_says("A migration from 192.0.2.1:6379 to 192.0.2.2:6379 is open: 42.");
+        .assert_says("A migration of 1 slot from 192.0.2.1:6379 to 192.0.2.2:6379 is open: 42.");
+}
+
+#[test]
+fn many_open_slots_are_counted() {
+    let marks = Vec::from_iter((0..500).map(|slot| format!("[{}->-{}]", 9 * slot, "b".repeat(40))));
+    let open = format!("0-5460 {}", marks.join(" "));
+
+    judge(&table('a', &[('a', "0-5460", &open)]))
+        .assert_says("A migration of 500 slots from")
+        .assert_says("81 and 490 more.");
 }
 
 #[test]

@@ -65,7 +65,6 @@ fn damaged_file_is_named_with_its_line_and_its_fault() {
         (change("tls-port=0", "tls-port"), 1, "field behind its address"),
         (change("tls-port=0", "tls-port=70000"), 1, "field behind its address"),
         (change("shard-id=1", "shard-id="), 1, "field behind its address"),
-        (change("shard-id=", "shart-id="), 1, "field behind its address"),
         (change(" master", " mastr"), 1, "unknown flag"),
         (change(" master", " myself,master"), 3, "flag myself for the second time"),
         (change("myself,", ""), 1, "no line has the flag myself"),
@@ -166,6 +165,15 @@ fn fields_that_valkey_writes_are_no_damage() {
     let report = judge_as("nodes.conf", &file);
 
     report.assert_outline("ok").assert_says("only Valkey writes");
+}
+
+#[test]
+fn field_of_a_newer_server_is_no_damage() {
+    let file = change("tls-port=0", "tls-port=0,replica-priority=100");
+
+    let report = judge_as("nodes.conf", &file);
+
+    report.assert_outline("ok").assert_says("no tested server knows");
 }
 
 #[test]

@@ -165,7 +165,7 @@ impl Fault {
             }
             Self::AddressWithoutPort => "The line is damaged: its address has no port.",
             Self::UnknownField => {
-                "The line has an unknown field behind its address. It is damaged, or a newer server has written it."
+                "The line has a field behind its address that no tested server knows. A newer server may have written it."
             }
             Self::InvalidField => {
                 "The line is damaged: a field behind its address, such as shard-id or tls-port, has no valid value."
