@@ -33,6 +33,9 @@ pub(super) struct GroupHistory {
     last_counts: Option<GroupCounts>,
     /// The number of entries that the server counts in the lag, although they were removed from the stream.
     excess: u64,
+    /// The lag that the server reported when the true lag became unknown. A server that keeps removed entries in its lag reports the same
+    /// for a group that has read the whole stream, and for one that has read none of it.
+    doubtful_lag: Option<u64>,
     removed: Option<u64>,
     removed_at: Option<MonotonicTime>,
     at_oldest_entry_since: Option<MonotonicTime>,
@@ -55,6 +58,13 @@ impl GroupHistory {
         self.last_delivered = group.last_delivered;
 
         group.lag = group.lag.map(|lag| lag.saturating_sub(self.excess));
+        if group.lag == Some(0) || self.excess == 0 {
+            self.doubtful_lag = None;
+        }
+        if self.doubtful_lag.is_some() {
+            group.lag = None;
+        }
+
         group.removed_unread = self.removed;
         group.removed_at = self.removed_at;
         group.is_at_oldest_entry = self.follow_oldest_entry(group, stream, has_moved);
@@ -96,6 +106,17 @@ impl GroupHistory {
 
         let removed = (lag - self.excess).saturating_sub(max_unread);
         self.excess += removed;
+
+        let newly_read = read.saturating_sub(before.map_or(0, |before| before.read));
+        let may_have_read_all = removed > 0 && newly_read >= length && !stream.corrects_lag;
+        let is_behind_by_length =
+            self.doubtful_lag.is_some_and(|earlier| lag >= earlier.saturating_add(length));
+        if max_unread < length || (is_behind_by_length && !may_have_read_all) {
+            self.doubtful_lag = None;
+        } else if may_have_read_all {
+            self.doubtful_lag = Some(lag);
+        }
+
         if removed > 0 {
             self.removed_at = Some(stream.polled_at);
         }

@@ -59,12 +59,27 @@ fn removed_entries_leave_the_lag_on_a_server_that_keeps_them_in_it() {
     assert_eq!(poll_counts(&mut cluster, 1050, 3000, 1), (0, 3000));
 }
 
+fn poll_lag(cluster: &mut SimulatedKeys, read: i64, lag: i64) -> Option<u64> {
+    poll_group(cluster, Key::Group { length: 1000, read, lag, delivered: 0 }).lag
+}
+
 #[test]
-fn group_that_has_caught_up_before_the_first_poll_loses_its_false_lag() {
+fn lag_of_a_group_that_may_have_read_everything_is_unknown_until_it_reads_a_new_entry() {
     let mut cluster = watch_on_redis_7_0();
 
-    assert_eq!(poll_counts(&mut cluster, 1050, 3000, 0), (1000, 2000));
-    assert_eq!(poll_counts(&mut cluster, 1060, 3000, 4), (10, 2990));
+    assert_eq!(poll_lag(&mut cluster, 1050, 3000), None);
+    assert_eq!(poll_lag(&mut cluster, 1050, 3000), None);
+    assert_eq!(poll_counts(&mut cluster, 1060, 3000, 6), (10, 2990));
+}
+
+#[test]
+fn unknown_lag_is_known_once_a_whole_stream_has_been_added_unread() {
+    let mut cluster = watch_on_redis_7_0();
+    assert_eq!(poll_lag(&mut cluster, 50, 0), Some(0));
+
+    assert_eq!(poll_lag(&mut cluster, 1050, 3000), None);
+    assert_eq!(poll_lag(&mut cluster, 1100, 3500), None);
+    assert_eq!(poll_lag(&mut cluster, 1150, 4000), Some(1000));
 }
 
 #[test]
