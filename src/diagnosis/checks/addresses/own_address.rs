@@ -94,9 +94,11 @@ pub fn describe_own_address(view: &ClusterView, member: &Member) -> Option<Findi
         return None;
     }
     let summary = format!(
-        "{member} calls itself {own}, and gives clients that address for its slots as a primary. If it is an old address, send \
-         CLUSTER MEET {} {} {} to another node.",
-        at_peer.host, at_peer.port, row.bus_port
+        "{member} calls itself {own}, and gives clients that address for its slots as a primary. If the node is behind NAT, set its \
+         cluster-announce-ip to {host}. If it has left that address instead, send CLUSTER MEET {host} {} {} to another node.",
+        at_peer.port,
+        row.bus_port,
+        host = at_peer.host
     );
     Some(Finding::new(Subject::node(member), summary).with_evidence("announces", own.to_string()))
 }
