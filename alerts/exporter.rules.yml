@@ -265,10 +265,10 @@ groups:
       # Metrics: rediscluster_node_keys.
       - alert: RedisClusterKeysMissing
         # data_lost needs an exporter that saw the keys. This is for nodes that started within the hour, and so did every exporter.
-        # A node is compared with the keys of an hour ago:
+        # A node that is no cache is compared with the keys of an hour ago:
         # 1. at its address, unless it had another one then;
         # 2. of its id; or if id and address are new, of the smallest primary whose address is gone. The primaries together must
-        #    have lost half as many keys without an expiry, which they do not in a reshard or a failover. Not for caches.
+        #    have lost half as many keys without an expiry, which they do not in a reshard or a failover.
         expr: |
           (
             sum without (db) (max by (redis_cluster, redis_node, db) (rediscluster_node_keys or 0 * rediscluster_node_uptime_seconds))
@@ -298,11 +298,12 @@ groups:
                   max by (redis_cluster, redis_node, db) (
                     rediscluster_node_keys - rediscluster_node_keys_expiring or rediscluster_node_keys or 0 * rediscluster_node_uptime_seconds)
                   unless on (redis_cluster, redis_node) rediscluster_node_info{role="replica"}))
-              unless on (redis_cluster, redis_node) (rediscluster_node_info{role="replica"} or rediscluster_node_memory_evicting == 1)
+              unless on (redis_cluster, redis_node) rediscluster_node_info{role="replica"}
           )
             * on (redis_cluster) group_left (redis_owner, redis_environment) topk by (redis_cluster) (1,
               rediscluster_up or on (redis_cluster) rediscluster_node_uptime_seconds) ^ 0
             and on (redis_cluster, redis_node) (rediscluster_node_uptime_seconds < 3600 unless rediscluster_node_loading == 1)
+            unless on (redis_cluster, redis_node) rediscluster_node_memory_cache == 1
             unless on (redis_cluster) rediscluster_slots_observed_seconds_total >= 16384 * 3600
         for: 5m
         labels:

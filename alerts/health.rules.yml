@@ -357,21 +357,6 @@ groups:
   - name: redis-cluster-p2
     rules:
 
-      # Condition: rediscluster_check_firing{check="resync_loop"} is 1, and rediscluster_node_resyncs_full_total rises. By default,
-      # the alert fires at 3 full syncs in one shard within 15 minutes. It also fires if the primary closes a connection because of
-      # its output buffer limit, and a full sync follows at once.
-      # The full syncs of a single restart or failover do not count, and neither do those of backup tools.
-      # Default limits: full_resyncs 3, full_resyncs_window_seconds 15m.
-      # Hold: 0s, unless checks.resync_loop.hold is set.
-      # Metrics: rediscluster_node_resyncs_full_total.
-      - alert: RedisClusterResyncLoop
-        expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="resync_loop"}[40s])
-            or last_over_time((1*rediscluster_alert{check="resync_loop"} or 0*last_over_time(rediscluster_alert{check="resync_loop"}[10m])
-              and on (redis_cluster) rediscluster_alert{check="resync_loop"} == 0)[10m:15s])) == 1
-        labels: { check: resync_loop }
-        annotations: { summary: "Repeated full syncs: the replicas of a shard are rarely ready for a failover.", <<: *shared }
-
       # Condition: rediscluster_check_firing{check="replica_orphaned"} is 1. A replica follows a node that is not a working primary
       # of this cluster. On the status page, fate shows why: that node has failed, is unknown to the cluster, belongs to another
       # cluster, or is a replica itself.
@@ -398,7 +383,7 @@ groups:
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="replica_link_down"}[40s])
             or last_over_time((1*rediscluster_alert{check="replica_link_down"} or 0*last_over_time(rediscluster_alert{check="replica_link_down"}[10m])
               and on (redis_cluster) rediscluster_alert{check="replica_link_down"} == 0)[10m:15s])
-            or ALERTS{check="replica_link_down"} and on (redis_cluster) ALERTS{check=~"slots_uncovered|failover_stalled|address_lost|resync_loop|replica_orphaned"} unless on (redis_cluster) rediscluster_alert{check="replica_link_down"} == 0) == 1
+            or ALERTS{check="replica_link_down"} and on (redis_cluster) ALERTS{check=~"slots_uncovered|failover_stalled|address_lost|replica_orphaned"} unless on (redis_cluster) rediscluster_alert{check="replica_link_down"} == 0) == 1
         labels: { check: replica_link_down }
         annotations: { summary: "Replication link down: a replica gets no new data from its primary.", <<: *shared }
 
@@ -415,7 +400,7 @@ groups:
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="replication_lag_critical"}[40s])
             or last_over_time((1*rediscluster_alert{check="replication_lag_critical"} or 0*last_over_time(rediscluster_alert{check="replication_lag_critical"}[10m])
               and on (redis_cluster) rediscluster_alert{check="replication_lag_critical"} == 0)[10m:15s])
-            or ALERTS{check="replication_lag_critical"} and on (redis_cluster) ALERTS{check=~"replica_link_down|resync_loop"} unless on (redis_cluster) rediscluster_alert{check="replication_lag_critical"} == 0) == 1
+            or ALERTS{check="replication_lag_critical"} and on (redis_cluster) ALERTS{check=~"replica_link_down"} unless on (redis_cluster) rediscluster_alert{check="replication_lag_critical"} == 0) == 1
         labels: { check: replication_lag_critical }
         annotations: { summary: "Critical replication lag: if the link breaks, a replica needs a full sync.", <<: *shared }
 
@@ -431,9 +416,23 @@ groups:
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="replication_lag"}[40s])
             or last_over_time((1*rediscluster_alert{check="replication_lag"} or 0*last_over_time(rediscluster_alert{check="replication_lag"}[10m])
               and on (redis_cluster) rediscluster_alert{check="replication_lag"} == 0)[10m:15s])
-            or ALERTS{check="replication_lag"} and on (redis_cluster) ALERTS{check=~"replication_lag_critical|replica_link_down|resync_loop"} unless on (redis_cluster) rediscluster_alert{check="replication_lag"} == 0) == 1
+            or ALERTS{check="replication_lag"} and on (redis_cluster) ALERTS{check=~"replication_lag_critical|replica_link_down"} unless on (redis_cluster) rediscluster_alert{check="replication_lag"} == 0) == 1
         labels: { check: replication_lag }
         annotations: { summary: "Replication lag: reads from a replica are stale, and a failover would lose writes.", <<: *shared }
+
+      # Condition: rediscluster_check_firing{check="resync_loop"} is 1, and rediscluster_node_resyncs_full_total rises. By default,
+      # the alert fires at 3 full syncs in one shard within 15 minutes. It also fires if the primary closes a connection because of
+      # its output buffer limit, and a full sync follows at once.
+      # The full syncs of a single restart or failover do not count, and neither do those of backup tools.
+      # Default limits: full_resyncs 3, full_resyncs_window_seconds 15m.
+      # Hold: 0s, unless checks.resync_loop.hold is set.
+      # Metrics: rediscluster_node_resyncs_full_total.
+      - alert: RedisClusterResyncLoop
+        expr: |
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="resync_loop"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="resync_loop"})[10m:15s])) == 1
+        labels: { check: resync_loop }
+        annotations: { summary: "Repeated full syncs: the replicas of a shard are rarely ready for a failover.", <<: *shared }
 
       # Condition: rediscluster_check_firing{check="node_failed"} is 1. A majority of the primaries flags a node as FAIL, because
       # the node has not replied on the cluster bus within cluster-node-timeout. On the status page, failed_for lists the nodes that
@@ -470,7 +469,8 @@ groups:
         annotations: { summary: "Replicas missing: if the primary fails, its slots may go down and data may be lost.", <<: *shared }
 
       # Condition: rediscluster_check_firing{check="failover_not_ready"} is 1 when a primary has replicas, but none of them could
-      # take over. The finding gives the reason for each replica under replicas.
+      # take over well. A replica is also unfit if it would evict keys or refuse clients as a primary, for example because it uses
+      # more than its maxmemory. The finding gives the reason for each replica under replicas.
       # Default limits: none to configure.
       # Hold: 5m, unless checks.failover_not_ready.hold is set.
       # Metrics: rediscluster_shard_failures_survived.
@@ -481,7 +481,7 @@ groups:
               and on (redis_cluster) rediscluster_alert{check="failover_not_ready"} == 0)[10m:15s])
             or ALERTS{check="failover_not_ready"} and on (redis_cluster) ALERTS{check=~"slots_uncovered|failover_stalled|address_lost|replica_link_down|replicas_missing"} unless on (redis_cluster) rediscluster_alert{check="failover_not_ready"} == 0) == 1
         labels: { check: failover_not_ready }
-        annotations: { summary: "No failover candidate: if the primary of a shard fails now, its slots go down.", <<: *shared }
+        annotations: { summary: "No failover candidate: if the primary of a shard fails now, its slots go down or are served badly.", <<: *shared }
 
       # Condition: rediscluster_check_firing{check="membership_disagrees"} is 1 in each of these cases:
       # - CLUSTER NODES lists different sets of nodes on different nodes.
@@ -588,19 +588,6 @@ groups:
         labels: { check: epoch_collision }
         annotations: { summary: "Epoch collision: two primaries have the same epoch, so neither wins if both claim a slot.", <<: *shared }
 
-      # Condition: rediscluster_check_firing{check="memory_swapping"} is 1 when the resident memory (RSS) of a node is less than
-      # limits.swapping_ratio (default 0.9) of its used memory. The rest is in swap, or was allocated and never written.
-      # Default limits: swapping_ratio 0.9, swapping_used_bytes 1GB.
-      # Hold: 5m, unless checks.memory_swapping.hold is set.
-      # Metrics: rediscluster_node_memory_rss_bytes, rediscluster_node_memory_used_bytes.
-      - alert: RedisClusterMemorySwapping
-        expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="memory_swapping"}[40s])
-            or last_over_time((1*rediscluster_alert{check="memory_swapping"} or 0*last_over_time(rediscluster_alert{check="memory_swapping"}[10m])
-              and on (redis_cluster) rediscluster_alert{check="memory_swapping"} == 0)[10m:15s])) == 1
-        labels: { check: memory_swapping }
-        annotations: { summary: "Memory not resident: a node may be swapping, so that commands wait for the disk.", <<: *shared }
-
       # Condition: rediscluster_check_firing{check="node_slow"} is 1. rediscluster_node_response_seconds shows how long a node takes
       # to reply to the exporter. The alert has five possible reasons:
       # - A node with clients stalls for 250 ms or more, again and again. rediscluster_node_stalls_total counts the stalls, and
@@ -619,7 +606,7 @@ groups:
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="node_slow"}[40s])
             or last_over_time((1*rediscluster_alert{check="node_slow"} or 0*last_over_time(rediscluster_alert{check="node_slow"}[10m])
               and on (redis_cluster) rediscluster_alert{check="node_slow"} == 0)[10m:15s])
-            or ALERTS{check="node_slow"} and on (redis_cluster) ALERTS{check=~"shard_overloaded|memory_swapping"} unless on (redis_cluster) rediscluster_alert{check="node_slow"} == 0) == 1
+            or ALERTS{check="node_slow"} and on (redis_cluster) ALERTS{check=~"shard_overloaded"} unless on (redis_cluster) rediscluster_alert{check="node_slow"} == 0) == 1
         labels: { check: node_slow }
         annotations: { summary: "Slow node: clients wait for its replies.", <<: *shared }
 
@@ -638,6 +625,18 @@ groups:
               and on (redis_cluster) rediscluster_alert{check="fragmentation_high"} == 0)[25m:15s])) == 1
         labels: { check: fragmentation_high }
         annotations: { summary: "High fragmentation: a node uses far more memory than its data needs.", <<: *shared }
+
+      # Condition: rediscluster_check_firing{check="memory_swapping"} is 1 when the resident memory (RSS) of a node is less than
+      # limits.swapping_ratio (default 0.9) of its used memory. The rest is in swap, or was allocated and never written.
+      # Default limits: swapping_ratio 0.9, swapping_used_bytes 1GB.
+      # Hold: 5m, unless checks.memory_swapping.hold is set.
+      # Metrics: rediscluster_node_memory_rss_bytes, rediscluster_node_memory_used_bytes.
+      - alert: RedisClusterMemorySwapping
+        expr: |
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="memory_swapping"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="memory_swapping"})[10m:15s])) == 1
+        labels: { check: memory_swapping }
+        annotations: { summary: "Memory not resident: a node may be swapping, so that commands wait for the disk.", <<: *shared }
 
       # Condition: rediscluster_check_firing{check="eviction_pressure"} is 1 when a primary evicts keys, and the hit rate of its
       # shard has fallen by at least 5 percentage points. The hit rate is the share of reads that find their key, on the primary and
@@ -703,42 +702,6 @@ groups:
         labels: { check: orphaned_keys }
         annotations: { summary: "Orphaned keys: a node holds keys of slots that it does not own. Clients cannot read them.", <<: *shared }
 
-      # Condition: rediscluster_check_firing{check="failover_traffic_missing"} is 1 when a shard gets far fewer commands after a
-      # failover than before. rediscluster_failover_traffic_ratio is the present rate of commands divided by the earlier rate. The
-      # alert fires while this ratio stays below limits.failover_traffic_ratio (default 0.7). After a handover, the old primary must
-      # also still redirect clients, or have done so until it stopped. Otherwise a job may simply have ended.
-      # The alert ends after an hour, unless the old primary still redirects clients.
-      # Default limits: failover_traffic_ratio 0.7, failover_traffic_seconds 30s.
-      # Hold: 3m, unless checks.failover_traffic_missing.hold is set.
-      # Metrics: rediscluster_failover_traffic_ratio.
-      - alert: RedisClusterFailoverTrafficMissing
-        expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="failover_traffic_missing"}[40s])
-            or last_over_time((1*rediscluster_alert{check="failover_traffic_missing"} or 0*last_over_time(rediscluster_alert{check="failover_traffic_missing"}[10m])
-              and on (redis_cluster) rediscluster_alert{check="failover_traffic_missing"} == 0)[10m:15s])) == 1
-        labels: { check: failover_traffic_missing }
-        annotations: { summary: "Traffic missing after a failover: clients do not use the new primary.", <<: *shared }
-
-      # Condition: rediscluster_check_firing{check="requests_failing"} is 1. With the default limits, the alert has these possible
-      # reasons:
-      # - On one node, 5 % of the requests or 5 % of the scripts fail. rediscluster_node_requests_failed_total rises.
-      # - On one node, half of the calls of a command fail, and that command worked before.
-      # - Applications that could log in before are refused.
-      # - Clients do not follow the redirects of a node, or still use a node that was removed from the cluster.
-      # - Fewer requests succeed than the minimum under expect in the configuration of the exporter.
-      # Default limits: expect (not set), failed_requests_ratio 0.05, failed_command_ratio 0.5, errors_per_second 0.5,
-      # ignored_error_codes [], ignored_error_commands [].
-      # Hold: 2m, unless checks.requests_failing.hold is set.
-      # Metrics: rediscluster_node_requests_failed_total, rediscluster_node_requests_total.
-      - alert: RedisClusterRequestsFailing
-        expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="requests_failing"}[40s])
-            or last_over_time((1*rediscluster_alert{check="requests_failing"} or 0*last_over_time(rediscluster_alert{check="requests_failing"}[10m])
-              and on (redis_cluster) rediscluster_alert{check="requests_failing"} == 0)[10m:15s])
-            or ALERTS{check="requests_failing"} and on (redis_cluster) ALERTS{check=~"commands_refused"} unless on (redis_cluster) rediscluster_alert{check="requests_failing"} == 0) == 1
-        labels: { check: requests_failing }
-        annotations: { summary: "Failing requests: applications get errors, or fewer requests succeed than expected.", <<: *shared }
-
       # Condition: rediscluster_check_firing{check="redirect_storm"} is 1. A node sends more MOVED and ASK replies per second than
       # limits.redirects_per_second (default 100). Redirects do not count just after the node's own shard has failed over or lost
       # slots. Neither do the ASK replies of a running migration. If clients do not follow the redirects, requests_failing reports
@@ -749,9 +712,7 @@ groups:
       - alert: RedisClusterRedirectStorm
         expr: |
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="redirect_storm"}[40s])
-            or last_over_time((1*rediscluster_alert{check="redirect_storm"} or 0*last_over_time(rediscluster_alert{check="redirect_storm"}[10m])
-              and on (redis_cluster) rediscluster_alert{check="redirect_storm"} == 0)[10m:15s])
-            or ALERTS{check="redirect_storm"} and on (redis_cluster) ALERTS{check=~"failover_traffic_missing|requests_failing"} unless on (redis_cluster) rediscluster_alert{check="redirect_storm"} == 0) == 1
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="redirect_storm"})[10m:15s])) == 1
         labels: { check: redirect_storm }
         annotations: { summary: "Redirect storm: clients send many commands to the wrong node and need a second round trip.", <<: *shared }
 
@@ -902,6 +863,21 @@ groups:
         labels: { check: clients_rejected }
         annotations: { summary: "Clients rejected: a node closes their connections or refuses their reads.", <<: *shared }
 
+      # Condition: rediscluster_check_firing{check="failover_traffic_missing"} is 1 when a shard gets far fewer commands after a
+      # failover than before. rediscluster_failover_traffic_ratio is the present rate of commands divided by the earlier rate. The
+      # alert fires while this ratio stays below limits.failover_traffic_ratio (default 0.7). After a handover, the old primary must
+      # also still redirect clients, or have done so until it stopped. Otherwise a job may simply have ended.
+      # The alert ends after an hour, unless the old primary still redirects clients.
+      # Default limits: failover_traffic_ratio 0.7, failover_traffic_seconds 30s.
+      # Hold: 3m, unless checks.failover_traffic_missing.hold is set.
+      # Metrics: rediscluster_failover_traffic_ratio.
+      - alert: RedisClusterFailoverTrafficMissing
+        expr: |
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="failover_traffic_missing"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="failover_traffic_missing"})[10m:15s])) == 1
+        labels: { check: failover_traffic_missing }
+        annotations: { summary: "Traffic missing after a failover: clients do not use the new primary.", <<: *shared }
+
       # Condition: rediscluster_check_firing{check="full_within_hours"} is 1 when the memory or the connections of a node will reach
       # their limit within six hours. The alert also fires when a TLS certificate expires within six hours.
       # Default limits: none to configure.
@@ -914,10 +890,30 @@ groups:
         labels: { check: full_within_hours }
         annotations: { summary: "Limit reached within hours: a node will refuse writes or connections.", <<: *shared }
 
+      # Condition: rediscluster_check_firing{check="requests_failing"} is 1. With the default limits, the alert has these possible
+      # reasons:
+      # - On one node, 5 % of the requests or 5 % of the scripts fail. rediscluster_node_requests_failed_total rises.
+      # - On one node, half of the calls of a command fail, and that command worked before.
+      # - Applications that could log in before are refused.
+      # - Clients do not follow the redirects of a node, or still use a node that was removed from the cluster.
+      # - Fewer requests succeed than the minimum under expect in the configuration of the exporter.
+      # Default limits: expect (not set), failed_requests_ratio 0.05, failed_command_ratio 0.5, errors_per_second 0.5,
+      # ignored_error_codes [], ignored_error_commands [].
+      # Hold: 2m, unless checks.requests_failing.hold is set.
+      # Metrics: rediscluster_node_requests_failed_total, rediscluster_node_requests_total.
+      - alert: RedisClusterRequestsFailing
+        expr: |
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="requests_failing"}[40s])
+            or last_over_time((1*rediscluster_alert{check="requests_failing"} or 0*last_over_time(rediscluster_alert{check="requests_failing"}[10m])
+              and on (redis_cluster) rediscluster_alert{check="requests_failing"} == 0)[10m:15s])
+            or ALERTS{check="requests_failing"} and on (redis_cluster) ALERTS{check=~"commands_refused"} unless on (redis_cluster) rediscluster_alert{check="requests_failing"} == 0) == 1
+        labels: { check: requests_failing }
+        annotations: { summary: "Failing requests: applications get errors, or fewer requests succeed than expected.", <<: *shared }
+
       # Condition: rediscluster_check_firing{check="keys_flushed"} is 1 in two cases:
       # - FLUSHALL or FLUSHDB has removed most keys of a primary within the last limits.flush_recent_seconds (default 15 minutes).
       # - A shard has lost data, and its maxmemory-policy allows eviction. If the data is no cache, follow data_lost.
-      # Keys that expire within ten minutes do not count. Neither do evictable keys of a node that evicts or is nearly full.
+      # Keys that expire within ten minutes do not count. Neither do the keys of a cache.
       # The exporter cannot see a flush that happened before it began to watch the cluster.
       # Default limits: flush_recent_seconds 15m.
       # Hold: 10s, unless checks.keys_flushed.hold is set.

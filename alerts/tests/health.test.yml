@@ -245,7 +245,7 @@ tests:
       - { eval_time: 1m, alertname: RedisClusterFailoverNotReady, exp_alerts: [] }
       - { eval_time: 0m, alertname: RedisClusterFailoverNotReady, exp_alerts: [{
           exp_labels: { redis_cluster: orders, check: failover_not_ready, priority: P2, severity: warning },
-          exp_annotations: { summary: "No failover candidate: if the primary of a shard fails now, its slots go down.", description: "orders: About failover_not_ready.", headline: H., finding: F., first_step: S., worst: "true",
+          exp_annotations: { summary: "No failover candidate: if the primary of a shard fails now, its slots go down or are served badly.", description: "orders: About failover_not_ready.", headline: H., finding: F., first_step: S., worst: "true",
             runbook_url: "http://rce:19121/runbooks/failover_not_ready", status_url: "http://rce:19121/clusters/orders" } }] }
       - { eval_time: 1m, alertname: RedisClusterNodesUnexpected, exp_alerts: [] }
       - { eval_time: 0m, alertname: RedisClusterNodesUnexpected, exp_alerts: [{

@@ -54,7 +54,7 @@ use failover::{
 use forecasts::ForecastTracker;
 use load::{LoadTracker, SeriesTracker};
 use membership::{ForgottenNodes, SeparateClusters};
-use memory::{FullestSlotTracker, HitRateTracker, KeySizeTracker};
+use memory::{FullestSlotTracker, HitRateTracker};
 use migrations::{MigrateTracker, MigrationTracker, SlotTransferTracker, update_statuses};
 use node_states::{NodeStateTracker, WorkFacts};
 use node_trackers::NodeTrackers;
@@ -125,8 +125,6 @@ pub struct Trackers {
     failed_handovers: FailedHandoverTracker,
     #[serde(default)]
     lost_replicas: LostReplicaTracker,
-    #[serde(default)]
-    key_sizes: KeySizeTracker,
     #[serde(default)]
     handover_requests: HandoverRequestTracker,
     pub separate_clusters: SeparateClusters,
@@ -313,7 +311,6 @@ impl Trackers {
                 .chain(heirs_of_orphans)
                 .collect(),
             fullest_slots,
-            sizes_of_keys_with_ttl: self.key_sizes.update(view),
             flushes,
             bus_queues: self.bus_queues.update(view, previous, &counter_rates),
             counter_rates,

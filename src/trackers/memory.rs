@@ -6,11 +6,9 @@
 pub mod defragmentation;
 mod fullest_slots;
 mod hit_rates;
-mod key_sizes;
 pub mod resident_growth;
 
 pub(crate) use fullest_slots::FullestSlot;
 pub(super) use fullest_slots::FullestSlotTracker;
 pub use hit_rates::HitRate;
 pub(super) use hit_rates::HitRateTracker;
-pub(super) use key_sizes::KeySizeTracker;

@@ -5,25 +5,15 @@
 //!
 //! # The usual rate of requests
 //!
-//! There are several estimates, because they answer different questions:
-//!
-//! | question | estimate | where |
-//! |---|---|---|
-//! | What is normal for this node? | the median of the last five minutes without a fault | `Baseline::usual` |
-//! | Has the traffic stopped, or only a job? | the lowest usual rate of the last hour | `Baseline::find_lowest` |
-//! | How many requests does a fault affect? | the last half minute before the fault | `RecentRequests::measure` |
-//! | What did clients send before the exporter started? | the counters since the start of the server | `EarlyLockout` |
-//! | What should a new primary get? | the median of the windows before the failover | `usual_commands` in `failover/traffic.rs` |
-//!
-//! `RoleHistory::find_rate_before_fall` and `HealthyRates` are derived from these. Three files decide whether a fall belongs to a symptom:
-//! `explained_fall.rs` for errors, `lockout.rs` for refused logins, and `fall.rs` for slow replies and for errors that count as old.
+//! `RoleHistory::find_usual_rate` is the rate against which every fall is judged, and `fall::has_fallen` is the test. The rate is the lower
+//! of the median of five minutes and the last half minute, both without faults. Figures of failed requests use only that half minute,
+//! because they need a lower and an upper limit: see `rate_before_fault`.
 
 mod attribution;
 mod baseline;
 mod calls;
 mod copied_keys;
 mod counters;
-mod early_lockout;
 mod error_priority;
 mod explained_fall;
 mod facts;
@@ -32,7 +22,6 @@ mod fall;
 mod healthy_rates;
 mod ignored_commands;
 mod key_reads;
-mod lockout;
 mod node_rates;
 mod old_errors;
 mod poll_requests;
@@ -50,6 +39,7 @@ pub use facts::{
 pub use failing_redirects::is_idle;
 pub(super) use failing_redirects::list_idle_ends;
 pub(super) use fall::FallWatch;
+pub use fall::has_fallen;
 pub use healthy_rates::{HealthyRates, OwnerRate};
 pub use rate_before_fault::{RateBeforeFault, compute_deviation, has_changed};
 pub(super) use tracker::{Conditions, RequestTracker};

@@ -86,8 +86,6 @@ pub struct HistorySummary {
     pub nodes_to_count: BTreeSet<NodeId>,
     /// The slot with most keys of each owner of slots, where that is known.
     pub fullest_slots: BTreeMap<NodeId, FullestSlot>,
-    /// An upper bound for the mean size of a key with a TTL, in bytes, for each node with a `volatile-*` policy where it is known.
-    pub sizes_of_keys_with_ttl: BTreeMap<NodeId, f64>,
     pub flushes: Flushes,
     /// The messages that wait on the cluster bus, for the nodes that have any.
     pub bus_queues: BTreeMap<NodeId, BusQueue>,

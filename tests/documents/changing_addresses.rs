@@ -149,7 +149,7 @@ fn assert_alerts(name: &str, input: &[Value], at: &str, nodes: &[&str]) {
     assert_result("1m", input, true, &expr, at, list_nodes(nodes));
 }
 
-/// The series of nodes, each written as `address id role keys`, and optionally `expiring`, `evicting` or `running`. Two exporters
+/// The series of nodes, each written as `address id role keys`, and optionally `expiring`, `evicting`, `cache` or `running`. Two exporters
 /// see them `before`. After ten minutes without any, two others see them `now`, restarted unless they are `running`.
 fn restart(before: &[&str], now: &[&str]) -> Vec<Value> {
     let mut input = Vec::new();
@@ -168,6 +168,7 @@ fn restart(before: &[&str], now: &[&str]) -> Vec<Value> {
             add("node_uptime_seconds", "", if has_restarted { "10+60" } else { "9000+60" });
             add("node_info", &format!(",node_id={id:?},role={role:?}"), "1");
             add("node_memory_evicting", "", if flags.contains(&"evicting") { "1" } else { "0" });
+            add("node_memory_cache", "", if flags.contains(&"cache") { "1" } else { "0" });
             if keys != "0" {
                 add("node_keys", r#",db="0""#, keys);
                 add("node_keys_expiring", r#",db="0""#, if flags.contains(&"expiring") { keys } else { "0" });
@@ -224,7 +225,13 @@ fn no_keys_are_missing_if_the_primaries_still_have_them() {
 }
 
 #[test]
-fn no_keys_are_missing_in_a_cache_with_a_new_address() {
-    assert_missing(&["a A primary 5000 evicting"], &["x A primary 0 evicting"], &[]);
+fn keys_that_the_policy_cannot_evict_are_missing() {
+    assert_missing(&["a A primary 5000 evicting"], &["x A primary 0 evicting"], &["x"]);
+}
+
+#[test]
+fn no_keys_are_missing_in_a_cache() {
+    assert_missing(&["a A primary 5000 cache"], &["a A primary 0 cache"], &[]);
+    assert_missing(&["a A primary 5000 cache"], &["x A primary 0 cache"], &[]);
     assert_missing(&["a A primary 5000 expiring"], &["x A primary 100 expiring"], &[]);
 }

@@ -1,5 +1,5 @@
-//! Whether a node is a cache. Its `maxmemory-policy` only states what it may evict: managed services set a policy by default, also for
-//! data that must be kept. So a policy counts only on a node that has a `maxmemory`, and that evicts or is nearly full.
+//! Whether a node is a cache. A `maxmemory` with an `allkeys-*` policy declares one. A `volatile-*` policy does not: managed services set it
+//! by default, also for data that must be kept. So it counts only on a node that evicts or is nearly full.
 
 use crate::model::check_limits::Limits;
 use crate::model::cluster_view::ClusterView;
@@ -10,18 +10,21 @@ use crate::model::node_snapshot::NodeSnapshot;
 /// evictions are an accident of its past, such as a large reply that once filled its memory.
 const KEYS_PER_EVICTION: u64 = 10;
 
-/// Which keys a node treats as a cache: those that its `maxmemory-policy` can evict, if the node is nearly full or has evicted many
-/// keys. Otherwise none.
+/// Which keys a node treats as a cache.
 pub fn find_cached_keys(view: &ClusterView, snapshot: &NodeSnapshot) -> Eviction {
-    match snapshot.eviction() {
-        Some(policy) if policy != Eviction::NoKeys && needs_eviction(view, snapshot) => policy,
-        _ => Eviction::NoKeys,
+    if is_cache(snapshot) {
+        return Eviction::AllKeys;
     }
+    if snapshot.eviction() == Some(Eviction::KeysWithTtl) && needs_eviction(view, snapshot) {
+        return Eviction::KeysWithTtl;
+    }
+    Eviction::NoKeys
 }
 
 /// Whether a node treats all its keys as a cache.
-pub fn is_cache(view: &ClusterView, snapshot: &NodeSnapshot) -> bool {
-    find_cached_keys(view, snapshot) == Eviction::AllKeys
+pub fn is_cache(snapshot: &NodeSnapshot) -> bool {
+    snapshot.eviction() == Some(Eviction::AllKeys)
+        && snapshot.unsigned("maxmemory").is_some_and(|limit| limit > 0)
 }
 
 fn needs_eviction(view: &ClusterView, snapshot: &NodeSnapshot) -> bool {

@@ -13,6 +13,10 @@ use crate::model::plural::format_count;
 /// The margin around `maxmemory`, as a divisor: 20 means 5 %. The used memory of a full cache and of its replicas varies by that much.
 const FULL_MARGIN: u64 = 20;
 
+/// Up to this multiple of its `maxmemory`, the replica of a full cache is only slightly weaker than its primary. The buffers of its own
+/// clients can take that much.
+const SLIGHT_EXCESS: f64 = 1.25;
+
 /// The memory use of a server, with its `maxmemory` and eviction policy.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct MemoryUse {
@@ -72,8 +76,13 @@ impl MemoryUse {
         let Some(limit) = self.limit else { return false };
         match earlier {
             Some(earlier) => self.used > limit && earlier.limit.is_none_or(|earlier| earlier > limit),
-            None => self.used > limit + limit / FULL_MARGIN,
+            None => self.is_far_above_limit(),
         }
+    }
+
+    /// Whether the used memory exceeds `maxmemory` by more than 5 %.
+    pub fn is_far_above_limit(self) -> bool {
+        self.limit.is_some_and(|limit| self.used > limit.saturating_add(limit / FULL_MARGIN))
     }
 
     /// Describes what a primary with this memory and this number of `keys` would do at its limit. The words follow "would", as in
@@ -99,6 +108,8 @@ impl MemoryUse {
 pub struct Weakness {
     /// Whether the replica lacks keys, or would delete some. Otherwise it would refuse clients.
     pub(crate) loses_keys: bool,
+    /// Whether the replica would only evict some more keys of a cache that is full anyway.
+    pub is_slight: bool,
     /// One sentence with the node and the values.
     pub text: String,
 }
@@ -109,7 +120,7 @@ pub fn list_weaknesses(view: &ClusterView, replica: &Member) -> Vec<Weakness> {
     let mut weaknesses = Vec::new();
     if let Some(missing) = find_missing_keys(view, replica) {
         let text = format!("{replica} {}, so clients would miss the others.", missing.describe());
-        weaknesses.push(Weakness { loses_keys: true, text });
+        weaknesses.push(Weakness { loses_keys: true, is_slight: false, text });
     }
     weaknesses.extend(find_lack_of_memory(view, replica, primary));
 
@@ -125,7 +136,7 @@ pub fn list_weaknesses(view: &ClusterView, replica: &Member) -> Vec<Weakness> {
         }
     }
 
-    weaknesses.extend(texts.into_iter().map(|text| Weakness { loses_keys: false, text }));
+    weaknesses.extend(texts.into_iter().map(|text| Weakness { loses_keys: false, is_slight: false, text }));
     weaknesses
 }
 
@@ -158,7 +169,9 @@ fn find_lack_of_memory(view: &ClusterView, replica: &Member, primary: Option<&Me
         format_bytes(own.limit?),
         own.describe_effect(replica.info()?, replica.keys()?)
     );
-    Some(Weakness { loses_keys: own.can_evict(), text })
+    let is_full_cache = usual.is_some_and(|usual| usual.is_full() && !usual.refuses_when_full());
+    let evicts_few = !own.refuses_when_full() && own.used as f64 <= own.limit? as f64 * SLIGHT_EXCESS;
+    Some(Weakness { loses_keys: own.can_evict(), is_slight: is_full_cache && evicts_few, text })
 }
 
 /// Describes that a replica would refuse writes as a primary, because of its `min-replicas-to-write`. After a handover, the shard has

@@ -9,6 +9,6 @@ pub(super) mod inhibition;
 mod node_service;
 pub(super) mod notes;
 mod queues;
-mod silent_replicas;
+mod replica_causes;
 pub(super) mod uncounted_harm;
 mod watched_keys;

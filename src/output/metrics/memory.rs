@@ -3,6 +3,7 @@
 use super::SampleSource::Node;
 use super::{Metric, SampleValue, from_info, from_info_equals, from_info_signed};
 use rce_cluster::model::eviction::Eviction;
+use rce_cluster::shard::is_cache;
 
 pub(super) static METRICS: &[Metric] = &[
     Metric::gauge("node_memory_used_bytes", "Memory allocated by the server", from_info("used_memory")),
@@ -28,6 +29,12 @@ pub(super) static METRICS: &[Metric] = &[
         "1 if the server evicts keys when maxmemory is reached: any policy except noeviction (INFO \
          maxmemory_policy)",
         Node(|snapshot| Some((snapshot.eviction()? != Eviction::NoKeys).into())),
+    ),
+    Metric::gauge(
+        "node_memory_cache",
+        "1 if the node is a cache for all its keys: it has a maxmemory and an allkeys-* policy (INFO maxmemory, \
+         maxmemory_policy)",
+        Node(|snapshot| snapshot.eviction().map(|_| is_cache(snapshot).into())),
     ),
     Metric::gauge("node_memory_system_bytes", "Memory of the host", from_info("total_system_memory")),
     Metric::gauge(

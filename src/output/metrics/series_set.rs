@@ -18,7 +18,7 @@ const READ_BY_RULES: &[&str] = &[
     "rediscluster_node_keys",
     "rediscluster_node_keys_expiring",
     "rediscluster_node_loading",
-    "rediscluster_node_memory_evicting",
+    "rediscluster_node_memory_cache",
     "rediscluster_node_name_info",
     "rediscluster_node_uptime_seconds",
     "rediscluster_poll_timestamp_seconds",
@@ -27,6 +27,8 @@ const READ_BY_RULES: &[&str] = &[
     "rediscluster_unreachable_together",
     "rediscluster_up",
     "rediscluster_view_rank",
+    // The rules of 0.11.0 read this metric.
+    "rediscluster_node_memory_evicting",
     // Only rules that users write read this metric.
     "rediscluster_check_firing",
     // Only the rules of 0.11.0 read these two metrics.

@@ -118,7 +118,7 @@ impl WriteHistory {
 
         let primary = view.primary_of(member).filter(|primary| primary.is_replicated_by(member))?;
         let as_primary = std::mem::take(self);
-        if is_cache(view, snapshot) {
+        if is_cache(snapshot) {
             return None;
         }
         let may_be_cache = snapshot.eviction() == Some(Eviction::AllKeys);

@@ -86,7 +86,7 @@ impl RollbackTracker {
         if member.is_loading() {
             return None;
         }
-        if own.role != Role::Primary || member.has_aof() || is_cache(view, snapshot) {
+        if own.role != Role::Primary || member.has_aof() || is_cache(snapshot) {
             *self = Self::default();
             return None;
         }

@@ -13,7 +13,6 @@ use serde::{Deserialize, Serialize};
 use super::topology::Failover;
 use crate::counters::{Readings, Window};
 use crate::per_node::PerNode;
-use crate::recent::Recent;
 use crate::requests::NodeRequests;
 use crate::statistics::lower_median;
 use facts::{ClientListResult, FailoverTraffic, TrafficAfterFailovers};
@@ -27,11 +26,6 @@ use reading::{Rates, TrafficReading};
 /// Commands per second that a shard must have had before a failover for its traffic to be compared. Fewer commands may come from health
 /// checks and monitors.
 const MIN_COMMANDS: f64 = 20.0;
-
-/// The usual rate of a shard is known only after this many windows.
-const MIN_WINDOWS: usize = 4;
-/// The usual rate of a shard is the median of at most this many recent windows.
-const MAX_WINDOWS: usize = 30;
 
 /// The traffic counts as back only after this many windows with enough commands. One window is too few, because a single burst can fill
 /// it, such as the key count of a second exporter.
@@ -49,22 +43,6 @@ struct NodeTraffic {
     #[serde(skip)]
     readings: Readings<TrafficReading>,
     latest: Rates,
-    /// Commands per second of the node's shard in each window in which the node was the primary, oldest first. After a failover, the new
-    /// primary takes these values over.
-    commands: Recent<f64>,
-}
-
-impl NodeTraffic {
-    /// The usual commands per second of the shard: the median of its windows, so that a burst does not count. If the load had already
-    /// fallen before the fault, it is the lower rate of that time.
-    fn usual_commands(&self, requests: &NodeRequests) -> Option<f64> {
-        if self.commands.len() < MIN_WINDOWS {
-            return None;
-        }
-
-        let median = self.commands.median()?;
-        Some(median.min(requests.before_fault?.likely))
-    }
 }
 
 /// A failover whose traffic is measured.
@@ -205,10 +183,6 @@ impl TrafficTracker {
             };
 
             node.latest = rates;
-            // Nothing is learned until the traffic is back. Otherwise an outage would be the usual traffic for the next failover.
-            if now.slots > 0 && self.failovers.get(&member.id).is_none_or(|it| it.has_returned) {
-                node.commands.push_limited(rates.commands, MAX_WINDOWS);
-            }
         }
     }
 
@@ -222,18 +196,18 @@ impl TrafficTracker {
     ) -> Option<WatchedFailover> {
         let TopologyChange::Failover { before: old_label, before_id } = &change.change else { return None };
         self.failovers.remove(before_id);
-        let commands = self.nodes.remove(before_id)?.commands;
-        let new = self.nodes.entry(change.id).or_default();
-        new.commands = commands;
+        self.nodes.remove(before_id)?;
+        let (usual, _) = requests.get(view.index_of(change.id)?)?.usual?;
+        if usual < MIN_COMMANDS {
+            return None;
+        }
 
         let traffic = FailoverTraffic {
             promoted_at: view.polled_at,
             new_primary: change.id,
             old_primary: *before_id,
             old_label: old_label.clone(),
-            before: new
-                .usual_commands(requests.get(view.index_of(change.id)?)?)
-                .filter(|usual| *usual >= MIN_COMMANDS)?,
+            before: usual,
             now: None,
             redirects: None,
             is_missing: false,

@@ -178,7 +178,7 @@ impl ReplyTimes {
         self.late_in_a_row = if late_seconds.is_some() { self.late_in_a_row + 1 } else { 0 };
         if let Some(seconds) = late_seconds {
             self.last_late_query = self.queries;
-            watch.add_sign(seconds, requests.find_rate_before_fall(member.id), at);
+            watch.add_sign(seconds, requests.find_usual_rate(member.id), at);
         } else if self.is_calm() && self.queries - self.last_late_query > MAX_QUIET_QUERIES {
             watch.end_sign();
         }

@@ -192,6 +192,7 @@ impl FullSyncTracker {
                 count,
                 expected,
                 buffer_disconnections,
+                replicas: list_syncing_replicas(view, previous, member),
             });
         }
     }
@@ -259,6 +260,33 @@ impl FullSyncTracker {
     }
 }
 
+/// Lists the replicas of a primary that evidently had its full syncs since the `previous` poll. A single replica needs no evidence.
+fn list_syncing_replicas(
+    view: &ClusterView,
+    previous: Option<&ClusterView>,
+    primary: &Member,
+) -> Vec<NodeId> {
+    let mut replicas = Vec::from_iter(view.followers(primary.id));
+    if replicas.len() > 1 {
+        replicas
+            .retain(|replica| shows_sync(view, previous.and_then(|last| last.member(replica.id)), replica));
+    }
+    replicas.into_iter().map(|replica| replica.id).collect()
+}
+
+/// Whether a replica is in a full sync, or has got its link or a new process since the poll `before`.
+fn shows_sync(view: &ClusterView, before: Option<&Member>, replica: &Member) -> bool {
+    let is_syncing = replica.link().is_some_and(|link| link.sync_in_progress)
+        || view.connection_at_primary(replica).is_some_and(|line| line.acked_offset == 0);
+    let has_returned = replica.is_link_up() && !before.is_some_and(Member::is_link_up);
+    let find_process = |member: &Member| member.snapshot_with_info().map(Process::from_snapshot);
+    let has_restarted = match (before.and_then(find_process), replica.snapshot_with_info()) {
+        (Some(mut process), Some(snapshot)) => !process.follow(snapshot),
+        _ => false,
+    };
+    is_syncing || has_returned || has_restarted
+}
+
 /// Whether a poll at `since` or later has shown a request for a handover in the shard of `member`.
 fn has_handover_since(
     view: &ClusterView,
@@ -288,4 +316,7 @@ pub struct FullSyncs {
     /// `client_output_buffer_limit_disconnections`. Clients of any kind count; a replica among them returns with a full
     /// sync.
     pub buffer_disconnections: u64,
+    /// The replicas that evidently had these syncs.
+    #[serde(default)]
+    pub replicas: Vec<NodeId>,
 }

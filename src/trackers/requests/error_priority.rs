@@ -3,10 +3,12 @@
 //! Refused logins alone are a P3. They are a P2 if their rate has more than doubled, and the node also lacks half of its usual
 //! logins, or half of its usual requests together with some connections. They are a P1 if they explain a large fall of the
 //! requests of a primary: they began when the requests collapsed, its logins or connections are gone, or `NOAUTH` errors have
-//! replaced the requests. For a lockout from before the start of the exporter, see `early_lockout`.
+//! replaced the requests.
+//!
+//! A forgotten client can have so many refusals that those of the applications hardly show. So any rise is a P2 if the requests collapse with it.
 
-use super::baseline::MIN_USUAL_REQUESTS;
 use super::facts::{COLLAPSED, CommandRates, ErrorLevel, Failure, divide};
+use super::fall::has_fallen;
 use super::node_rates::NodeRates;
 use rce_cluster::model::error_codes::NOAUTH;
 
@@ -14,7 +16,7 @@ use rce_cluster::model::error_codes::NOAUTH;
 const MIN_ERRORS: f64 = 5.0;
 /// The fewest refused logins in one measurement that count as a rise. The number is low, because libraries wait for seconds between their
 /// attempts.
-const MIN_LOGINS: f64 = 2.0;
+pub(super) const MIN_LOGINS: f64 = 2.0;
 /// If a node has at most this share of its usual connections, applications are assumed to have lost connections.
 const FEWER_CLIENTS: f64 = 0.75;
 
@@ -22,27 +24,15 @@ impl NodeRates<'_> {
     /// Rates the errors and the refused logins, and returns the worse of the two; `None` if neither is worth a finding. `is_lockout`
     /// is whether the refused logins began when the requests collapsed.
     pub(super) fn find_level(&self, is_lockout: bool) -> Option<(ErrorLevel, Failure)> {
-        let early_logins = self.fall_before_start.map(|_| ErrorLevel::Notable);
-        let logins = self.rate_logins(is_lockout).max(early_logins).map(|level| (level, Failure::Logins));
+        let logins = self.rate_logins(is_lockout).map(|level| (level, Failure::Logins));
         logins.into_iter().chain(self.rate_errors()).max_by_key(|(level, _)| *level)
     }
 
-    pub(super) fn have_refused_logins_risen(&self) -> bool {
+    fn have_refused_logins_doubled(&self) -> bool {
         let refused = self.rates.refused_logins();
         self.usual.is_some_and(|usual| {
             refused > 2.0 * usual.refused_logins && refused * self.rates.seconds >= MIN_LOGINS
         })
-    }
-
-    /// Whether the requests of the node have collapsed. If the node usually has hardly any, the requests of the other shards decide,
-    /// because a client may log in on a node that it does not use otherwise.
-    pub(super) fn have_requests_collapsed(&self) -> bool {
-        match self.usual {
-            Some(usual) if usual.successful < MIN_USUAL_REQUESTS => {
-                usual.elsewhere >= MIN_USUAL_REQUESTS && self.level.elsewhere <= COLLAPSED * usual.elsewhere
-            }
-            _ => self.has_fallen_to(COLLAPSED),
-        }
     }
 
     pub(super) fn is_frequent(&self, per_second: f64) -> bool {
@@ -51,9 +41,7 @@ impl NodeRates<'_> {
 
     /// Whether at most this share of the usual requests succeeds.
     pub(super) fn has_fallen_to(&self, share: f64) -> bool {
-        self.usual.is_some_and(|usual| {
-            usual.successful >= MIN_USUAL_REQUESTS && self.rates.successful <= share * usual.successful
-        })
+        self.usual.is_some_and(|usual| has_fallen(usual.successful, self.rates.to_successes(), share))
     }
 
     fn rate_errors(&self) -> Option<(ErrorLevel, Failure)> {
@@ -112,8 +100,8 @@ impl NodeRates<'_> {
         let refused = self.rates.refused_logins();
         let tolerated = self.is_frequent(refused).then_some(ErrorLevel::Tolerated);
         let Some(usual) = self.usual else { return tolerated };
-        if !self.have_refused_logins_risen() {
-            return tolerated;
+        if !self.have_refused_logins_doubled() {
+            return if is_lockout && refused > 0.0 { Some(ErrorLevel::Notable) } else { tolerated };
         }
 
         let lacks_logins = self.is_frequent(usual.logins) && rates.logins <= usual.logins / 2.0;

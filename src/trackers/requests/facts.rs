@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use super::fall::Successes;
 use super::rate_before_fault::RateBeforeFault;
 use rce_cluster::model::cluster_view::Member;
 use rce_cluster::model::command_kinds::CommandName;
@@ -101,6 +102,10 @@ impl RequestRates {
         self.errors.iter().fold(0.0, |sum, (_, rate)| sum + rate)
     }
 
+    pub fn to_successes(&self) -> Successes {
+        Successes { per_second: self.successful, seconds: self.seconds }
+    }
+
     pub(crate) fn total(&self) -> f64 {
         self.successful + self.failed()
     }
@@ -185,8 +190,6 @@ pub struct RequestErrors {
     pub failure: Failure,
     /// The first poll that showed the errors; `None` if they may be older than the first reply of the node.
     pub since: Option<MonotonicTime>,
-    /// The fall of the requests in a lockout that began before the exporter started. The earlier rate is an estimate.
-    pub fall_before_start: Option<RequestFall>,
 }
 
 /// The successful requests per second of a node before a sign of trouble rose, and now.
@@ -304,7 +307,8 @@ impl NodeRequests {
     }
 }
 
-/// Whether a node owns slots, or is a replica from which applications read.
+/// Whether a node owns slots, or is a replica from which applications read. A lookup of the slot map is no read: clients send it to any node.
 pub fn serves_clients(member: &Member, requests: &NodeRequests) -> bool {
-    member.owns_slots() || requests.recent.as_ref().is_some_and(|rates| rates.successful > 0.0)
+    let count_reads = |rates: &RequestRates| (rates.successful - rates.slot_lookups) * rates.seconds;
+    member.owns_slots() || requests.recent.as_deref().is_some_and(|rates| count_reads(rates).round() > 0.0)
 }

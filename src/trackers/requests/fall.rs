@@ -1,5 +1,5 @@
-//! Finds out whether the successful requests of a node fell when a *sign* of trouble rose. A sign is a value such as the error rate or
-//! the response time.
+//! Finds out whether the successful requests of a node have fallen, and whether they fell when a *sign* of trouble rose. A sign is a value
+//! such as the error rate, the refused logins or the response time.
 //!
 //! A fall or a sign alone proves little: requests also fall when a job ends, errors may be expected, and slow replies may come from the
 //! exporter's own network. But if both begin together, clients suffer. For as long as the requests then stay low, the sign is not excused
@@ -26,9 +26,16 @@ const NEW_RISE: f64 = 2.0;
 
 /// The successful requests of a node in the last seconds.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Successes {
-    pub(super) per_second: f64,
-    pub(super) seconds: f64,
+pub struct Successes {
+    pub per_second: f64,
+    pub seconds: f64,
+}
+
+/// Whether at most this `share` of the `usual` requests per second succeeds, and chance does not explain that.
+pub fn has_fallen(usual: f64, now: Successes, share: f64) -> bool {
+    usual >= MIN_USUAL_REQUESTS
+        && now.per_second <= usual * share
+        && has_changed(usual, now.per_second, now.seconds)
 }
 
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
@@ -87,17 +94,15 @@ impl FallWatch {
     /// 700, and are back above 850.
     pub(crate) fn compare(&mut self, successes: Successes, share: f64, now: MonotonicTime) {
         let Some(rise) = self.rise.as_mut().filter(|rise| rise.is_compared(now)) else { return };
-        let Successes { per_second, seconds } = successes;
+        let per_second = successes.per_second;
 
-        let has_fallen = if rise.fallen_to.is_some() {
+        let is_low = if rise.fallen_to.is_some() {
             per_second <= rise.before * (1.0 + share) / 2.0
         } else {
-            rise.before >= MIN_USUAL_REQUESTS
-                && per_second <= rise.before * share
-                && has_changed(rise.before, per_second, seconds)
+            has_fallen(rise.before, successes, share)
         };
 
-        if has_fallen {
+        if is_low {
             *rise = Rise { fallen_to: Some(per_second), seen_at: now, comparisons: 0, ..*rise };
         } else {
             rise.fallen_to = None;

@@ -1,7 +1,7 @@
 //! All that is known about the requests to one node when they are judged.
 
 use super::baseline::{Baseline, Level};
-use super::facts::{RequestFall, RequestRates};
+use super::facts::RequestRates;
 use super::old_errors::NewErrors;
 use rce_cluster::model::check_limits::Limits;
 
@@ -27,7 +27,5 @@ pub(super) struct NodeRates<'a> {
     pub(super) baseline: &'a Baseline,
     /// The usual load, with the refused logins of [`OutsideFacts`].
     pub(super) usual: Option<Level>,
-    /// The fall of the requests in a lockout that began before the exporter started.
-    pub(super) fall_before_start: Option<RequestFall>,
     pub(super) limits: &'a Limits,
 }

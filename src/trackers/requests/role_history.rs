@@ -3,12 +3,9 @@
 use serde::{Deserialize, Serialize};
 
 use super::baseline::{Baseline, Level, MIN_USUAL_REQUESTS};
-use super::early_lockout::EarlyLockout;
-use super::facts::{
-    COLLAPSED, ErrorLevel, MIN_STOPPED_REQUESTS, RequestErrors, RequestFall, RequestRates, TrafficStop,
-};
-use super::fall::{FallWatch, Successes};
-use super::lockout::LockoutOnset;
+use super::error_priority::MIN_LOGINS;
+use super::facts::{COLLAPSED, ErrorLevel, MIN_STOPPED_REQUESTS, RequestErrors, RequestRates, TrafficStop};
+use super::fall::{FallWatch, Successes, has_fallen};
 use super::node_rates::{NodeRates, OutsideFacts};
 use super::old_errors::{NewErrors, OldErrors};
 use super::rate_before_fault::{RecentRequests, has_changed};
@@ -31,13 +28,12 @@ pub(super) struct RoleHistory {
     pub(super) stop: Option<TrafficStop>,
     #[serde(default)]
     pub(super) recent: RecentRequests,
+    /// Whether the requests collapsed when refused logins rose.
     #[serde(default)]
-    pub(super) lockout: LockoutOnset,
-    #[serde(default)]
-    pub(super) early_lockout: Option<EarlyLockout>,
+    pub(super) login_rise: FallWatch,
     /// Whether the requests fell when errors rose that count as old.
     #[serde(default)]
-    old_error_rise: FallWatch,
+    pub(super) old_error_rise: FallWatch,
 }
 
 impl RoleHistory {
@@ -46,10 +42,9 @@ impl RoleHistory {
         self.trouble_since.is_some_and(|(_, was_seen)| was_seen)
     }
 
-    /// The successful requests per second with which a later fall is compared. The result is the lower of the usual and the recent rate. So
-    /// neither a short job, which raises the recent rate, nor a job that has ended, which leaves the usual rate high, makes a fall seem
-    /// larger.
-    pub(super) fn find_rate_before_fall(&self) -> Option<f64> {
+    /// The usual successful requests per second: the lower of their median and their recent rate. So neither a short job, which raises
+    /// the recent rate, nor a job that has ended, which leaves the median high, makes a fall seem larger.
+    pub(super) fn find_usual_rate(&self) -> Option<f64> {
         let usual = self.baseline.usual()?.successful;
         Some(self.recent.measure().map_or(usual, |recent| recent.high.min(usual)))
     }
@@ -72,18 +67,20 @@ impl RoleHistory {
         let mut new_errors = old_errors.find_new_errors(rates, &self.baseline.commands, now);
         new_errors.limit_to(level.errors.max(rates.failed_with_known_cause()));
 
-        let usual =
-            self.baseline.usual().map(|usual| Level { refused_logins: outside.refused_logins, ..usual });
-        let baseline = &self.baseline;
+        let usual = self.baseline.usual().zip(self.find_usual_rate());
+        let usual = usual.map(|(level, successful)| Level {
+            successful,
+            refused_logins: outside.refused_logins,
+            ..level
+        });
         let mut node =
-            NodeRates { rates, new_errors, level, outside, baseline, usual, fall_before_start: None, limits };
+            NodeRates { rates, new_errors, level, outside, baseline: &self.baseline, usual, limits };
         self.old_error_rise = self.recount_old_errors(&mut node, now);
-        node.fall_before_start = follow_early_lockout(&mut self.early_lockout, &node, now);
-        let fall_before_start = node.fall_before_start;
+        self.login_rise = self.follow_refused_logins(&node, now);
 
-        let is_lockout = self.lockout.update(&node, now);
+        let is_lockout = self.login_rise.find_fall().is_some();
         let found = node.find_level(is_lockout);
-        self.stop = if member.owns_slots() { self.find_stop(level, now) } else { None };
+        self.stop = if member.owns_slots() { self.find_stop(rates, level, now) } else { None };
 
         let is_refusing = rates.refused_by_state() >= limits.errors_per_second;
         if !outside.is_abnormal
@@ -99,7 +96,7 @@ impl RoleHistory {
             return None;
         };
         let (since, was_seen) = *self.trouble_since.get_or_insert((now, !is_learning));
-        Some(RequestErrors { level, failure, since: was_seen.then_some(since), fall_before_start })
+        Some(RequestErrors { level, failure, since: was_seen.then_some(since) })
     }
 
     /// Treats errors that count as old as new errors of the `node`, if they have risen and its successful requests fell at the same time.
@@ -123,10 +120,9 @@ impl RoleHistory {
         risen_errors.limit_to(rise);
         let without_old_errors = std::mem::replace(&mut node.new_errors, risen_errors);
 
-        watch.add_sign(rise, self.find_rate_before_fall(), now);
+        watch.add_sign(rise, self.find_usual_rate(), now);
         if watch.find_fall().is_some() || node.are_failing_requests_missing() {
-            let successes = Successes { per_second: node.rates.successful, seconds: node.rates.seconds };
-            watch.compare(successes, LEFT_NEXT_TO_ERRORS, now);
+            watch.compare(node.rates.to_successes(), LEFT_NEXT_TO_ERRORS, now);
         } else {
             watch.skip_comparison();
         }
@@ -137,7 +133,33 @@ impl RoleHistory {
         watch
     }
 
-    fn find_stop(&self, level: Level, now: MonotonicTime) -> Option<TrafficStop> {
+    /// Compares the requests with those before the refused logins rose. Returns the new value for `login_rise`.
+    fn follow_refused_logins(&self, node: &NodeRates<'_>, now: MonotonicTime) -> FallWatch {
+        let Some(usual) = node.usual else { return FallWatch::default() };
+        // A client may log in on a node that it does not use otherwise. Then the requests of the other shards decide.
+        let (before, per_second) = if usual.successful < MIN_USUAL_REQUESTS {
+            (usual.elsewhere, node.level.elsewhere)
+        } else {
+            (usual.successful, node.level.successful)
+        };
+
+        let mut watch = self.login_rise;
+        let refused = node.level.refused_logins;
+        let added = refused - self.baseline.usual_refused_logins().unwrap_or(0.0);
+        let has_risen = added * node.rates.seconds >= MIN_LOGINS;
+        if has_risen {
+            watch.add_sign(refused, Some(before), now);
+        }
+        watch.compare(Successes { per_second, seconds: node.rates.seconds }, COLLAPSED, now);
+
+        // Clients wait between their attempts, so the refusals have ended only when requests succeed.
+        if !has_risen && watch.find_fall().is_none() {
+            watch.end_sign();
+        }
+        watch
+    }
+
+    fn find_stop(&self, rates: &RequestRates, level: Level, now: MonotonicTime) -> Option<TrafficStop> {
         if let Some(stop) = self.stop {
             let lasts = level.successful < RETURNED * stop.before
                 && now.seconds_since(stop.seen_at) < MAX_STOP_SECONDS;
@@ -151,23 +173,9 @@ impl RoleHistory {
             && level.successful >= COLLAPSED * level.elsewhere;
         let may_be_usual =
             !self.baseline.has_full_hour() && (level.successful >= MIN_USUAL_REQUESTS || is_like_others);
-        (before >= MIN_STOPPED_REQUESTS && level.successful <= COLLAPSED * before && !may_be_usual)
+        (before >= MIN_STOPPED_REQUESTS
+            && has_fallen(before, rates.to_successes(), COLLAPSED)
+            && !may_be_usual)
             .then_some(TrafficStop { seen_at: now, before })
     }
-}
-
-/// Adds a measurement to a lockout that may have begun before the exporter started. Returns the fall of the requests while it lasts.
-fn follow_early_lockout(
-    lockout: &mut Option<EarlyLockout>,
-    node: &NodeRates<'_>,
-    now: MonotonicTime,
-) -> Option<RequestFall> {
-    let counted = lockout.as_mut()?;
-    let is_refusing = node.is_frequent(node.rates.refused_logins());
-    let fall = if is_refusing { counted.add_refusals(node.rates, now) } else { None };
-
-    if counted.is_over(node.rates, now) {
-        *lockout = None;
-    }
-    fall
 }

@@ -3,15 +3,13 @@
 //!
 //! The usual rates are stored by role in a shard, not by node. So after a failover, the new primary is compared with the previous one.
 //!
-//! Shares are measured over the last 15 to 45 seconds. The usual rate, by which a fall is judged, is the median of the last
-//! five minutes of normal work.
+//! Shares are measured over the last 15 to 45 seconds.
 
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
 use super::counters::Counters;
-use super::early_lockout::EarlyLockout;
 use super::facts::{NodeRequests, divide};
 use super::fall::Successes;
 use super::node_rates::OutsideFacts;
@@ -96,20 +94,23 @@ impl RequestTracker {
                 && let Some(rates) = counters.requests.recent.clone()
             {
                 let subtract_own = |sum: f64, own: f64| if member.owns_slots() { sum - own } else { sum };
+                // Applications that are locked out try other nodes, too. There, their logins must not become the usual ones.
+                let has_lockout = is_any_locked_out && rates.refused_logins() > 0.0;
                 let outside = OutsideFacts {
                     refused_logins,
                     elsewhere: subtract_own(load, counters.estimate_load()),
                     failed_scripts_elsewhere: subtract_own(failed_scripts, counters.sum_failed_scripts()),
                     has_paused_writes: conditions.pauses.is_paused_by_client(member),
-                    // Applications that are locked out try other nodes, too. There, their logins must not become the usual ones.
-                    is_abnormal: is_impaired || (is_any_locked_out && rates.refused_logins() > 0.0),
+                    is_abnormal: is_impaired
+                        || has_lockout
+                        || conditions.awaiting_clients.contains(&member.id),
                 };
                 let errors = role.judge(member, &rates, &outside, &mut self.old_errors, limits);
                 counters.count_failures(errors);
             }
 
             let requests = &mut counters.requests;
-            requests.usual = usual.map(|usual| usual.successful).zip(role.baseline.learned_at);
+            requests.usual = role.find_usual_rate().zip(role.baseline.learned_at);
             requests.usual_errors = usual.map_or(0.0, |usual| usual.errors);
             requests.stop = role.stop;
             requests.is_impaired = is_impaired;
@@ -132,9 +133,9 @@ impl RequestTracker {
         all
     }
 
-    /// The successful requests per second of a node with which a later fall is compared; `None` if none were measured.
-    pub(crate) fn find_rate_before_fall(&self, node: NodeId) -> Option<f64> {
-        self.roles.get(&node)?.find_rate_before_fall()
+    /// The usual successful requests per second of a node; `None` if none were measured.
+    pub(crate) fn find_usual_rate(&self, node: NodeId) -> Option<f64> {
+        self.roles.get(&node)?.find_usual_rate()
     }
 
     /// The successful requests of a node up to its last reply; `None` until it has replied twice.
@@ -181,7 +182,7 @@ impl RequestTracker {
             members.clone().any(|(member, signs)| member.owns_slots() && signs.may_block_clients());
         let is_locked_out = self.counters.values().any(|counters| counters.requests.is_locked_out());
         let has_late_sign =
-            is_locked_out || self.roles.values().any(|role| role.lockout.has_new_refusals(now));
+            is_locked_out || self.roles.values().any(|role| role.login_rise.is_undecided(now));
 
         self.stuck_since = (is_blocked || has_late_sign).then(|| self.stuck_since.unwrap_or(now));
         let may_wait = self.stuck_since.is_some_and(|since| now.seconds_since(since) < MAX_WAITING_SECONDS);
@@ -191,7 +192,9 @@ impl RequestTracker {
             let Some(role) = self.roles.get_mut(&member.id) else { continue };
 
             let of_others = may_wait.then_some(if is_blocked { Onset::Sudden } else { Onset::Gradual });
-            match (find_onset(member, signs, counters, conditions).or(of_others), counters.step) {
+            let of_old_errors = role.old_error_rise.is_undecided(now).then_some(Onset::Gradual);
+            let onset = find_onset(member, signs, counters, conditions).or(of_others).or(of_old_errors);
+            match (onset, counters.step) {
                 (Some(onset), _) => role.recent.add_fault(onset, now),
                 (None, Some(step)) => {
                     let rates = counters.requests.recent.as_ref().filter(|rates| rates.successful > 0.0);
@@ -229,9 +232,6 @@ impl RequestTracker {
             let was_unread = self.old_errors.take_unread(member.id, &reading);
             if was_unread && !role.has_seen_errors_begin() {
                 lifetimes.add(&reading);
-            }
-            if was_unread && let Some(uptime) = snapshot.uptime_seconds() {
-                role.early_lockout = EarlyLockout::from_first_reading(&reading, uptime, snapshot.queried_at);
             }
             counters.add_reply(snapshot, &reading, &role.baseline, limits);
         }

@@ -1,9 +1,13 @@
 //! Every scenario tests that an impact which lasts for 30 seconds is named by a finding.
 
 use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::impact::Impact;
 use rce_cluster::model::time::MonotonicTime;
 
 const MAX_SECONDS: f64 = 30.0;
+
+/// A smaller share of failing requests is stated, but needs a finding only if a node refuses them.
+const MIN_NAMED_SHARE: f64 = 0.05;
 
 /// Since when polls in a row have had an impact, and no finding about clients.
 #[derive(Default)]
@@ -19,7 +23,12 @@ impl UnnamedImpact {
             it.state.findings().iter().any(|finding| is_about_clients || finding.impact.is_some())
         });
 
-        if impact.is_none() || is_named {
+        let is_refusing = result.history.requests.iter().any(|node| !node.refusing_since.is_empty());
+        let is_small = |it: &Impact| {
+            it.slots_ratio <= 0.0 && it.commands_ratio().is_some_and(|ratio| ratio < MIN_NAMED_SHARE)
+        };
+
+        if is_named || impact.is_none_or(|impact| is_small(impact) && !is_refusing) {
             self.0 = None;
             return;
         }

@@ -77,33 +77,24 @@ fn resync_loop_that_has_ended_does_not_explain_the_lag() {
 
     assert!(checked.finding("resync_loop").summary.contains("The last one began at "));
     assert_eq!(list_explanations(&checked, "replication_lag_critical"), [None]);
-    assert_eq!(list_due(&checked, "resync_loop").len(), 0);
     assert_eq!(list_due(&checked, "replication_lag_critical").len(), 1);
 }
 
 #[test]
 fn lag_is_never_sent_with_the_steps_of_a_resync_loop_that_has_ended() {
     for last_sync in [60, 80, 100] {
-        let first_poll_without_loop = (last_sync..300)
+        let first_poll_after_loop = (last_sync..300)
             .step_by(INTERVAL as usize)
             .map(|end| poll_until(end, |second| lag_and_sync(second, 20, last_sync)))
-            .find(|checked| list_due(checked, "resync_loop").is_empty())
+            .find(|checked| checked.findings("resync_loop").iter().any(|it| it.over_since.is_some()))
             .unwrap();
+        let ended_at = first_poll_after_loop.0.view.polled_at.seconds_since(healthy().time()) as u64;
 
-        let text = list_due(&first_poll_without_loop, "replication_lag_critical")[0].text.clone().unwrap();
+        let checked = poll_until(ended_at + 30, |second| lag_and_sync(second, 20, last_sync));
+
+        let text = list_due(&checked, "replication_lag_critical")[0].text.clone().unwrap();
         assert!(!text.contains("resync_loop"), "{text}");
     }
-}
-
-#[test]
-fn end_of_a_resync_loop_does_not_call_that_loop_open() {
-    let checked = poll_until(180, |second| lag_and_sync(second, 20, 80));
-
-    let mut ended = checked.0.alerts.iter().filter(|alert| alert.check == "resync_loop");
-    let (text, _) = ended.find_map(|alert| alert.message.as_ref()).unwrap().split_text();
-    assert!(text.starts_with("Ended at "), "{text}");
-    assert!(text.contains("Open at "), "{text}");
-    assert!(!text.contains("P2 Repeated full syncs"), "{text}");
 }
 
 #[test]
@@ -112,6 +103,52 @@ fn slow_resync_loop_explains_the_lag_between_its_syncs() {
 
     assert_eq!(list_explanations(&checked, "replication_lag_critical"), [Some("resync_loop")]);
     assert_eq!(list_due(&checked, "resync_loop").len(), 1);
+}
+
+#[test]
+fn resync_loop_explains_only_the_replica_that_has_the_syncs() {
+    let cluster_at = |second: u64| {
+        let cluster = Cluster::healthy(3, 2).info("m1", "sync_full", &(1 + second / 30).to_string());
+        let looping = if second % 30 == 0 { Link::Syncing } else { Link::Down { seconds: second + 20 } };
+        cluster.link("r1_1", looping).link("r1_2", Link::Down { seconds: second + 20 })
+    };
+
+    let checked = poll_until(280, cluster_at);
+
+    let mut explanations = list_explanations(&checked, "replica_link_down");
+    explanations.sort();
+    assert_eq!(explanations, [None, Some("resync_loop")]);
+    assert_eq!(list_due(&checked, "resync_loop").len(), 1);
+}
+
+#[test]
+fn resync_loop_explains_no_more_closed_connections_than_it_has_syncs() {
+    for (closed_per_sync, explanation) in [(1, Some("resync_loop")), (200, None)] {
+        let checked = poll_until(400, |second| {
+            let syncs = second / 20;
+            healthy().info("m1", "sync_full", &(1 + syncs).to_string()).info(
+                "m1",
+                "client_output_buffer_limit_disconnections",
+                &(syncs * closed_per_sync).to_string(),
+            )
+        });
+
+        assert_eq!(list_explanations(&checked, "clients_rejected"), [explanation]);
+        assert_eq!(list_due(&checked, "clients_rejected").is_empty(), explanation.is_some());
+    }
+}
+
+#[test]
+fn closed_connections_of_applications_do_not_prolong_a_resync_loop() {
+    let checked = poll_until(230, |second| {
+        lag_and_sync(second, 20, 80).info(
+            "m1",
+            "client_output_buffer_limit_disconnections",
+            &second.to_string(),
+        )
+    });
+
+    assert!(checked.finding("resync_loop").summary.contains("The last one began at "));
 }
 
 fn split_second_shard() -> Cluster {

@@ -121,8 +121,15 @@ fn list_values(path: &str, json: &Json, values: &mut BTreeSet<String>) {
 }
 
 /// The fields of released files that this version ignores, each as a part of the path before it, and its name.
-const IGNORED_FIELDS: [(&str, &str); 3] =
-    [(".node_states.nodes", ".keys"), (".baseline", ".old_errors"), (".baseline.levels", ".slot_lookups")];
+const IGNORED_FIELDS: [(&str, &str); 7] = [
+    (".node_states.nodes", ".keys"),
+    (".baseline", ".old_errors"),
+    (".baseline.levels", ".slot_lookups"),
+    (".trackers", ".key_sizes"),
+    (".requests.roles", ".lockout"),
+    (".requests.roles", ".early_lockout"),
+    (".traffic.nodes", ".commands"),
+];
 
 /// Whether a line that begins with the path of a value is about one of the `IGNORED_FIELDS`.
 fn is_ignored(line: &str) -> bool {

@@ -2,6 +2,8 @@
 //! (`evicted_clients`) or for the limit of one buffer, or has refused reads as a replica without a link (MASTERDOWN). `clients_near_limit` reports rejected
 //! connections.
 
+use std::time::Duration;
+
 use crate::checks::prelude::*;
 use rce_trackers::counter_rates::Counter;
 
@@ -15,6 +17,9 @@ pub(in crate::checks) static CHECK: Check = check! {
     metrics: &["node_clients_evicted_total", "node_client_output_buffer_disconnections_total"],
     uncounted_harm: UncountedHarm::AtRisk,
 };
+
+/// The time in which closed connections are compared with full syncs. It covers the minute of their rate.
+const COMPARED_TIME: Duration = minutes(2);
 
 fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     let Some(evicted) = context.rate_of_last_minute(node, Counter::EvictedClients) else {
@@ -38,9 +43,8 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     {
         let headline = format!("{closed:.2} connections/s closed by {node}.");
         let details = "Their replies or requests exceed the limit of a buffer.";
-        // The server also counts the closed connections of replicas, so a loop of full syncs can be the cause.
         return Finding {
-            caused_by: Some("resync_loop"),
+            caused_by: may_be_replicas(context, node).then_some("resync_loop"),
             ..Finding::new(Subject::node(node.member), headline)
         }
         .with_details(details)
@@ -68,4 +72,20 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         .in_situation("replica_has_no_link")
         .with_evidence("refused", PerSecond(refused))
         .into()
+}
+
+/// Whether the connections that a primary has lately closed for their output buffer may all be those of its replicas. Each replica returns
+/// with a full sync, and the last of these may not have begun yet.
+fn may_be_replicas(context: &Context<'_>, node: Node<'_>) -> bool {
+    let mut closed = 0u64;
+    let mut full_syncs = 0u64;
+    for syncs in context.history.full_syncs.iter().filter(|syncs| syncs.shard == node.member.shard) {
+        if context.view.polled_at.duration_since(syncs.seen_at) <= COMPARED_TIME {
+            closed = closed.saturating_add(syncs.buffer_disconnections);
+            full_syncs = full_syncs.saturating_add(syncs.count);
+        }
+    }
+
+    let replicas = context.view.followers(node.member.id).count() as u64;
+    closed > 0 && closed <= full_syncs.saturating_add(replicas) && replicas > 0
 }

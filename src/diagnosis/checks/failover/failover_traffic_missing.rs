@@ -17,7 +17,6 @@ pub(in crate::checks) static CHECK: Check = check! {
     hold: minutes(3),
     summary: "Traffic missing after a failover: clients do not use the new primary.",
     evaluate: evaluate,
-    explains: &["redirect_storm"],
     inputs.extra_query: Some(ExtraQuery::RedirectedClients),
     hurts_clients: true,
     alerting.expiry: Some(

@@ -65,7 +65,7 @@ pub(in crate::checks) fn find_rate_before_fault(
     requests.before_fault.filter(|rate| context.view.polled_at.seconds_since(rate.measured_at) < MAX_RATE_AGE)
 }
 
-/// The successful requests per second of a node in the last five minutes of normal work, unless that was never seen or is too long ago.
+/// The usual successful requests per second of a node, unless that was never seen or is too long ago.
 pub(in crate::checks) fn find_usual_requests(context: &Context<'_>, requests: &NodeRequests) -> Option<f64> {
     match usual_requests(context, requests) {
         Seen { value, age } if age < MAX_RATE_AGE => Some(value),

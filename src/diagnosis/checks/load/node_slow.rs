@@ -59,6 +59,10 @@ const BUSY: f64 = 0.8;
 /// Maximum age of a stall that is named as the cause of a late reply.
 const RECENT_STALL: std::time::Duration = minutes(1);
 
+/// The situations in which a node is slow, although no work of its own explains that.
+const WAITING_SITUATIONS: [&str; 4] =
+    ["thread_waits", "thread_is_idle", "node_is_slow", situation::CAUSE_IS_UNKNOWN];
+
 fn evaluate(context: &Context<'_>) -> CheckState {
     let is_slow = |node: &Node<'_>| is_late(context, *node) || find_slow_replies(context, *node).is_some();
     let slow = context.replying_nodes().filter(is_slow).count();
@@ -146,7 +150,9 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>, slow: usize) -> CheckSta
         (None, None) => explain_replies(context, node, took, are_most_slow),
     };
 
-    let finding = finding
+    // Swapping shows only as waiting. Where the replies show another cause, it explains nothing.
+    let is_waiting = WAITING_SITUATIONS.contains(&finding.situation);
+    let finding = Finding { caused_by: is_waiting.then_some("memory_swapping"), ..finding }
         .with_evidence("response", Seconds(took))
         .with_evidence("limit", Seconds(limit))
         .with_evidence("critical", took > context.limits.node_response_critical_seconds)

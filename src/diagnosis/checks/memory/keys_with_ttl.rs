@@ -9,18 +9,14 @@ use crate::checks::prelude::*;
 /// of a cache.
 const MAX_BIG_KEYS: u64 = 10;
 
-/// Estimates the bytes of the keys with a TTL from INFO keysizes and from earlier polls. `None` if neither shows them.
-pub(super) fn estimate_size_of_keys_with_ttl(context: &Context<'_>, node: Node<'_>) -> Option<u64> {
+/// Estimates the bytes of the keys with a TTL from INFO keysizes. `None` unless that shows a few big keys.
+pub(super) fn estimate_size_of_keys_with_ttl(node: Node<'_>) -> Option<u64> {
     let (keys, with_ttl) = node.snapshot.count_keys()?;
     let without_ttl = keys.saturating_sub(with_ttl);
     if without_ttl == 0 {
         return None;
     }
 
-    let mean_size = context.history.sizes_of_keys_with_ttl.get(&node.member.id);
-    let as_before = mean_size.map(|bytes| (bytes * with_ttl as f64) as u64);
-
-    let big = node.find_big_keys().filter(|big| big.keys <= without_ttl.min(MAX_BIG_KEYS));
-    let without_big = big.and_then(|big| Some(node.snapshot.dataset_memory()?.saturating_sub(big.bytes)));
-    as_before.into_iter().chain(without_big).min()
+    let big = node.find_big_keys().filter(|big| big.keys <= without_ttl.min(MAX_BIG_KEYS))?;
+    Some(node.snapshot.dataset_memory()?.saturating_sub(big.bytes))
 }

@@ -7,7 +7,8 @@
 //!
 //! All nodes of a machine share its memory: their RSS, and what their child processes copied, is compared with `host_memory_bytes` or with the memory that INFO
 //! reports. Nodes with a `maxmemory` may fill the machine further than others: a cache that stays at its `maxmemory` and evicts is
-//! healthy. But `maxmemory` does not limit the RSS. While that grows, the machine must have room for the growth of the last hour again.
+//! healthy. A node above its `maxmemory` is not bounded by it: replicas ignore that limit. Nor does `maxmemory` limit the RSS.
+//! While that grows, the machine must have room for the growth of the last hour again.
 //!
 //! In a container INFO reports the memory of the machine, so `host_memory_bytes` must be set to the limit of the pod;
 //! `config_risky` reports nodes whose limit is not known.
@@ -21,6 +22,7 @@ use crate::checks::requests::rate_of_refusals;
 use rce_cluster::model::eviction::Eviction;
 use rce_cluster::model::hosts::Host;
 use rce_cluster::model::replying_node::buffer_kinds::BufferKind;
+use rce_cluster::shard::MemoryUse;
 
 pub static CHECK: Check = check! {
     code: "memory_exhaustion",
@@ -86,7 +88,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     }
 
     let refusals = rate_of_refusals(context, node, "OOM").filter(|rate| *rate > 0.0);
-    let estimate = if is_full_by_number { None } else { estimate_size_of_keys_with_ttl(context, node) };
+    let estimate = if is_full_by_number { None } else { estimate_size_of_keys_with_ttl(node) };
     let small_keys = estimate.filter(|bytes| is_too_much(used.saturating_sub(*bytes) as f64));
     let is_only_refusing = !is_full_by_number && small_keys.is_none();
     if is_only_refusing && refusals.is_none() {
@@ -162,39 +164,23 @@ fn evaluate_host(context: &Context<'_>, host: &Host<'_>) -> Vec<CheckState> {
     let each = host.nodes.iter().map(|node| evaluate_machine(context, host, &[*node])).collect_vec();
     let sizes = host.nodes.iter().filter_map(|node| node.unsigned("total_system_memory"));
     let are_different_machines = sizes.collect::<BTreeSet<_>>().len() > 1;
-    if are_different_machines || each.iter().any(is_firing) || !is_firing(&together) {
+    let has_size_for_each = are_different_machines || context.limits.host_memory_bytes.is_some();
+    if has_size_for_each || each.iter().any(is_firing) || !is_firing(&together) {
         return each;
     }
 
-    if let CheckState::Firing(mut findings) = together
-        && fit_into_reported_memory(context, &host.nodes)
-    {
-        for finding in &mut findings {
-            finding.summary += " The nodes announce one address and report the same memory size, so they probably share one \
-                                machine. If they do not, set limits.host_memory_bytes.";
-        }
-        return vec![CheckState::Firing(findings)];
-    }
-
     vec![Unknown(format!(
-        "the nodes at {} would fill one machine, and may run on several: cluster-announce-ip is set, or not readable",
+        "the nodes at {} would fill one machine, and may run on several: cluster-announce-ip is set, or not readable. If each has its own \
+         machine or container, set limits.host_memory_bytes to its size",
         host.name
     ))]
 }
 
-/// Whether nodes with one address probably share a machine: their total RSS fits into the `total_system_memory` of each. Nodes on
-/// several machines rarely add up to nearly the size of one. The answer is no if `host_memory_bytes` is set, because that may be the
-/// limit of each container.
-fn fit_into_reported_memory(context: &Context<'_>, nodes: &[Node<'_>]) -> bool {
-    let resident = nodes.iter().map(|node| node.amount("used_memory_rss")).fold(0, u64::saturating_add);
-    context.limits.host_memory_bytes.is_none()
-        && nodes.iter().all(|node| resident <= node.amount("total_system_memory"))
-}
-
 fn evaluate_machine(context: &Context<'_>, host: &Host<'_>, nodes: &[Node<'_>]) -> CheckState {
     let resident = nodes.iter().filter_map(|node| Some((*node, node.unsigned("used_memory_rss")?)));
-    let used =
-        resident.map(|(node, rss)| (node, rss.saturating_add(CopiedPages.measure(node)))).collect_vec();
+    let used = resident
+        .map(|(node, rss)| (node, rss.saturating_add(CopiedPages.measure(context, node))))
+        .collect_vec();
     let memory = if used.is_empty() { None } else { context.hosts().memory_size(nodes) };
     let Some(memory) = memory else {
         return Unknown(format!("the memory size of {} is not known", host.name));
@@ -246,7 +232,7 @@ fn evaluate_machine(context: &Context<'_>, host: &Host<'_>, nodes: &[Node<'_>]) 
     }
 
     let nodes = used.iter().map(|(node, _)| *node).collect_vec();
-    let copied = nodes.iter().map(|node| CopiedPages.measure(*node)).fold(0, u64::saturating_add);
+    let copied = nodes.iter().map(|node| CopiedPages.measure(context, *node)).fold(0, u64::saturating_add);
     let each = used.iter().map(|(node, rss)| (node, Bytes(*rss)));
     let finding = Finding::new(Subject::nodes(&nodes), headline)
         .with_details(details)
@@ -265,7 +251,11 @@ fn evaluate_machine(context: &Context<'_>, host: &Host<'_>, nodes: &[Node<'_>]) 
     with_steps_for_full_host(context, finding, &nodes, memory, excess, is_growing).into()
 }
 
-/// Bytes that a node can still use before its `maxmemory` stops it; `None` if it has no limit.
+/// Bytes that a node can still use before its `maxmemory` stops it; `None` if it has no limit, or is above it.
 fn possible_growth(node: Node<'_>) -> Option<u64> {
-    Some(node.maxmemory()?.saturating_sub(node.counted_memory()?))
+    let memory = MemoryUse::from_info(node.member.info()?)?;
+    if memory.is_far_above_limit() {
+        return None;
+    }
+    memory.measure_room()
 }

@@ -15,7 +15,6 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "Memory not resident: a node may be swapping, so that commands wait for the disk.",
     evaluate: |context| context.evaluate_nodes(evaluate_node),
     causes.is_about_own_node: true,
-    explains: &["node_slow"],
     sources: &[Source::Info("mem_fragmentation_ratio"), Source::Info("used_memory_rss")],
     inputs.in_paste: Some((Reads::Info, Clearing::Always)),
     hurts_clients: true,

@@ -47,7 +47,7 @@ pub(super) fn with_steps_for_full_host(
     excess: u64,
     is_growing: bool,
 ) -> Finding {
-    let parts = find_host_parts(nodes, memory);
+    let parts = find_host_parts(context, nodes, memory);
     let buffers = find_large_buffers(nodes, MemoryLimit::Host(memory));
     finding.summary += &describe_host_parts(context, &parts);
     let finding = with_buffer_sizes(finding, &buffers);

@@ -1,7 +1,6 @@
 //! The memory of a node that receives slots.
 
 use crate::checks::prelude::*;
-use rce_cluster::model::eviction::Eviction;
 use rce_cluster::shard::is_cache;
 
 /// The memory limit that applies to the target of a slot migration, and how much of it is in use.
@@ -49,9 +48,7 @@ pub fn estimate_migration_memory(context: &Context<'_>, node: Node<'_>) -> Optio
         return Some(MigrationMemory::OfHost { used, size, nodes });
     };
 
-    // A new node of a cache is still empty, so the other primaries show what its policy is meant for.
-    let may_evict = node.snapshot.eviction() == Some(Eviction::AllKeys);
-    if may_evict && context.replying_primaries().any(|primary| is_cache(context.view, primary.snapshot)) {
+    if is_cache(node.snapshot) {
         return Some(MigrationMemory::Evicts);
     }
     Some(MigrationMemory::OfNode { used: node.counted_memory()?, size: maxmemory })

@@ -18,7 +18,7 @@
 mod atomic;
 mod failed_migrate;
 mod left_over;
-mod setslot;
+pub(super) mod setslot;
 mod unlisted;
 
 use super::migrate_calls::{add_failure, find_stall_cause};

@@ -11,6 +11,7 @@
 //! Repeated restarts are the cause if they account for most of the full syncs.
 //!
 //! The finding stays for the whole window. Once the next full sync is overdue, the loop is over, and explains no further lag.
+//! It explains only the lag and the link of a replica that has the syncs.
 //!
 //! A replica cannot load the data of a primary with a newer version: each full sync fails at its end.
 
@@ -32,7 +33,6 @@ pub(in crate::checks) static CHECK: Check = check! {
     hold: seconds(0),
     summary: "Repeated full syncs: the replicas of a shard are rarely ready for a failover.",
     evaluate: evaluate,
-    explains: &["replication_lag", "replication_lag_critical", "replica_link_down"],
     steps.shares_steps_of: Some("slots_flapping"),
     sources: &[Source::Info("sync_full")],
     causes.symptom: Symptom::Replication,
@@ -65,7 +65,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 /// Returns the time of a shard's last full sync if the loop has ended: no sync is running, and the next one is overdue. Otherwise
 /// `None`.
 fn find_end_of_loop(context: &Context<'_>, shard: &str, recent: &[&FullSyncs]) -> Option<MonotonicTime> {
-    let times = recent.iter().map(|syncs| syncs.seen_at).collect_vec();
+    let times = recent.iter().filter(|syncs| syncs.count > 0).map(|syncs| syncs.seen_at).collect_vec();
     if !has_series_ended(context, &times) {
         return None;
     }
@@ -75,6 +75,16 @@ fn find_end_of_loop(context: &Context<'_>, shard: &str, recent: &[&FullSyncs]) -
         return None;
     }
     times.last().copied()
+}
+
+/// Whether a replica itself has the unexpected full syncs of its shard, and the next one is not overdue.
+pub(in crate::checks) fn is_in_loop(context: &Context<'_>, replica: &Member) -> bool {
+    let all = context.history.full_syncs.iter();
+    let own = all.filter(|syncs| syncs.count > syncs.expected && syncs.replicas.contains(&replica.id));
+    let times = own.map(|syncs| syncs.seen_at).collect_vec();
+
+    let is_syncing = replica.link().is_some_and(|link| link.sync_in_progress);
+    !times.is_empty() && (is_syncing || !has_series_ended(context, &times))
 }
 
 fn evaluate_shard(context: &Context<'_>, shard: &Arc<str>, recent: &[&FullSyncs]) -> Option<Finding> {

@@ -38,9 +38,6 @@ pub(super) fn describe_logins(
 
     let (start, end) = match errors.level {
         ErrorLevel::Severe => ("Applications are locked out", ""),
-        ErrorLevel::Notable if errors.fall_before_start.is_some() => {
-            ("Applications are probably locked out", "")
-        }
         ErrorLevel::Notable => {
             ("Logins of applications fail", " Connections that were open before may still work.")
         }
@@ -52,13 +49,7 @@ pub(super) fn describe_logins(
         ErrorLevel::Tolerated => ("Refused logins", " Other clients are served."),
     };
 
-    let mut details = format!("It has refused {}{duration}.{end}", refused.join(" and "));
-    if let Some(fall) = errors.fall_before_start {
-        let before = format_number(fall.before);
-        let now = format_rate(fall.now);
-        details +=
-            &format!(" Before the exporter started, about {before} requests/s succeeded, and now {now}.");
-    }
+    let details = format!("It has refused {}{duration}.{end}", refused.join(" and "));
 
     finding
         .with_headline(format!("{start} on {node} ({}).", format_rate(rates.refused_logins())))

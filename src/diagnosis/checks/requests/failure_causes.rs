@@ -8,7 +8,7 @@ use crate::checks::impact::find_usual_requests;
 use crate::checks::prelude::*;
 use rce_cluster::model::command_kinds::format_command;
 use rce_cluster::model::formats::{format_number, format_rate};
-use rce_trackers::requests::{ErrorLevel, Failure, NodeRequests, RequestErrors, RequestRates};
+use rce_trackers::requests::{ErrorLevel, Failure, NodeRequests, RequestErrors, RequestRates, has_fallen};
 
 /// The minimum duration of errors, in seconds, for the finding to mention it.
 const MIN_AGE: f64 = 10.0;
@@ -81,8 +81,8 @@ fn build_finding<'a>(
     };
 
     let usual = find_requests(context, node).and_then(|requests| find_usual_requests(context, requests));
-    if let Some(usual) = usual
-        .filter(|usual| *usual >= 1.0 && rates.successful <= usual * context.limits.fallen_requests_ratio)
+    if let Some(usual) =
+        usual.filter(|usual| has_fallen(*usual, rates.to_successes(), context.limits.fallen_requests_ratio))
     {
         finding.summary += &format!(
             " {} requests/s succeed, usually {}.",

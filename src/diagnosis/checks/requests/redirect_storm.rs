@@ -9,6 +9,7 @@ use super::failure_causes::find_requests;
 use super::refusal_rates::rate_of_refusals;
 use crate::checks::framework::remembered::{last_redirecting_change, last_topology_change};
 use crate::checks::prelude::*;
+use rce_cluster::model::error_codes::MOVED;
 use rce_trackers::counter_rates::Counter;
 
 pub(in crate::checks) static CHECK: Check = check! {
@@ -50,17 +51,36 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     let situation = if node.member.is_primary() { "outdated_slot_map" } else { "reads_from_a_replica" };
 
     let latest = ["MOVED", "ASK"].map(|code| rate_of_refusals(context, node, code)).into_iter().sum();
-    let finding = Finding::new(Subject::node(node.member), headline)
-        .with_magnitude(redirects)
-        .with_fluctuation(Fluctuation::from_rates(moved + ask, latest))
-        .in_situation(situation)
-        .with_evidence("moved", PerSecond(moved))
-        .with_evidence("ask", PerSecond(ask))
-        .with_evidence("limit", PerSecond(limit))
-        .with_evidence("role", role)
-        .with_evidence("slots_open", slots_are_open)
-        .with_optional_evidence("topology_unchanged", unchanged.map(Seconds));
+    let finding = Finding {
+        caused_by: find_cause(context, node),
+        ..Finding::new(Subject::node(node.member), headline)
+    }
+    .with_magnitude(redirects)
+    .with_fluctuation(Fluctuation::from_rates(moved + ask, latest))
+    .in_situation(situation)
+    .with_evidence("moved", PerSecond(moved))
+    .with_evidence("ask", PerSecond(ask))
+    .with_evidence("limit", PerSecond(limit))
+    .with_evidence("role", role)
+    .with_evidence("slots_open", slots_are_open)
+    .with_optional_evidence("topology_unchanged", unchanged.map(Seconds));
     finding.into()
+}
+
+/// Finds the check that reports the same redirects as failures.
+fn find_cause(context: &Context<'_>, node: Node<'_>) -> Option<&'static str> {
+    if keeps_clients_of_successor(context, node) {
+        return Some("failover_traffic_missing");
+    }
+
+    let redirects = find_requests(context, node)?.redirects?;
+    (redirects.code == MOVED).then_some("requests_failing")
+}
+
+/// Whether a node is a former primary whose successor lacks its requests.
+pub(super) fn keeps_clients_of_successor(context: &Context<'_>, node: Node<'_>) -> bool {
+    let mut shards = context.history.failover_traffic.shards.iter();
+    shards.any(|shard| shard.is_missing && shard.old_primary == node.member.id)
 }
 
 /// Whether the shard of a node has changed so recently that clients may still have the slot map from before.

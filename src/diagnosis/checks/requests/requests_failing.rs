@@ -13,6 +13,7 @@
 
 use super::failure_causes::{evaluate_requests, find_request_rates, find_requests, find_unjudged_errors};
 use super::lasting_refusals::{find_lasting_refusals, find_refusals_of_unknown_age};
+use super::redirect_storm::keeps_clients_of_successor;
 use super::removed_nodes::evaluate_removed_nodes;
 use crate::checks::Note;
 use crate::checks::framework::remembered::{describe_age_of_rate, may_be_older};
@@ -28,7 +29,6 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "Failing requests: applications get errors, or fewer requests succeed than expected.",
     evaluate: evaluate,
     causes.is_about_own_node: true,
-    explains: &["redirect_storm"],
     sources: &[Source::Info("total_error_replies")],
     hurts_clients: true,
     limits: &[
@@ -97,13 +97,7 @@ fn find_ignored_redirects(context: &Context<'_>, node: Node<'_>) -> Option<Findi
     );
     let details = "Clients do not follow the redirects. A client probably runs without cluster mode.";
 
-    let is_old_primary = context
-        .history
-        .failover_traffic
-        .shards
-        .iter()
-        .any(|it| it.is_missing && it.old_primary == node.member.id);
-    let caused_by = is_old_primary.then_some("failover_traffic_missing");
+    let caused_by = keeps_clients_of_successor(context, node).then_some("failover_traffic_missing");
     let finding = Finding { caused_by, ..Finding::new(Subject::node(node.member), headline) }
         .with_details(details)
         .with_magnitude(redirects.mean_rate)
@@ -180,10 +174,10 @@ pub(in crate::checks) fn note_stopped_requests(context: &Context<'_>) -> Option<
     let mut now = 0.0;
     let mut age = 0.0f64;
     for node in context.replying_primaries() {
-        let Some(requests) = find_requests(context, node).filter(|requests| !requests.has_notable_errors())
-        else {
+        let Some(requests) = find_requests(context, node) else { continue };
+        if has_failures(context, node) {
             continue;
-        };
+        }
         // If slow replies explain the drop in requests, `node_slow` reports it instead.
         let slow_replies = context.history.loads.get(node.index).and_then(|load| load.slow_replies);
         if slow_replies.is_some_and(|slow| slow.fall.is_some()) {
@@ -203,14 +197,22 @@ pub(in crate::checks) fn note_stopped_requests(context: &Context<'_>) -> Option<
         _ => format!("{} primaries", stopped.len()),
     };
     let when = if age < 1.0 { "just now".to_owned() } else { format!("about {} ago", format_seconds(age)) };
-    let summary = format!(
-        "requests to {who} fell from {} to {} {when}: the applications are quiet, or they do not reach the cluster",
-        format_rate(before),
-        format_rate(now)
-    );
+    let mut summary =
+        format!("requests to {who} fell from {} to {} {when}", format_rate(before), format_rate(now));
+    // Clients that fail on one node often send less to all nodes.
+    if !context.replying_nodes().any(|node| has_failures(context, node)) {
+        summary += ": the applications are quiet, or they do not reach the cluster";
+    }
 
     let content = Finding::new(Subject::nodes(stopped), summary)
         .with_evidence("before", PerSecond(before))
         .with_evidence("now", PerSecond(now));
     Some(Note { code: "requests_stopped", content, shell_commands: Vec::new() })
+}
+
+/// Whether a node refuses requests, has paused writes, or has notable errors.
+fn has_failures(context: &Context<'_>, node: Node<'_>) -> bool {
+    let has_errors = find_requests(context, node)
+        .is_some_and(|it| it.has_notable_errors() || !it.refusing_since.is_empty());
+    has_errors || context.history.write_pauses.paused.contains_key(&node.member.id)
 }

@@ -11,6 +11,7 @@ use crate::checks::addresses::find_wrong_address;
 use crate::checks::connections::find_refusal;
 use crate::checks::framework::remembered::last_owners;
 use crate::checks::impact::{confirmed_uncovered_slots, find_client_delays, find_rate_before_fault};
+use crate::checks::migrations::has_circling_requests;
 use crate::checks::prelude::*;
 use rce_cluster::model::client_failures::{ClientFailures, Limited, Shards, Timeouts};
 use rce_cluster::model::gap_reason::GapReason;
@@ -215,7 +216,7 @@ fn add_replying_owner(
         }
     }
 
-    all.is_uncounted |= refuses_clients;
+    all.is_uncounted |= refuses_clients || has_circling_requests(context, member);
     counted::add_errors(context, all, owner);
 }
 

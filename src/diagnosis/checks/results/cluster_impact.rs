@@ -7,12 +7,14 @@
 //!
 //! Errors count as they occurred since the previous poll, so that the share follows a repair at once.
 //!
-//! While requests may time out, a share above 0 is a lower limit, and a share of 0 is unknown.
+//! While requests may time out, a share above 0 is a lower limit, and a share of 0 is unknown. The share is also unknown while
+//! requests circle between ASK and MOVED, because nothing shows how often a client repeats each.
 
 use super::coverage::find_uncovered_slots;
 use super::node_service::{NodeService, ServingNode, list_nodes};
 use crate::checks::addresses::find_wrong_address;
 use crate::checks::impact::{find_client_delays, find_rate_before_fault, measure_impact};
+use crate::checks::migrations::has_circling_requests;
 use crate::checks::prelude::*;
 use rce_cluster::model::cluster_view::find_duplicated_slots;
 use rce_cluster::model::impact::{Effect, Impact};
@@ -114,6 +116,10 @@ fn measure_failed_requests(
     is_any_locked_out: bool,
 ) -> Option<f64> {
     owner.member.info()?;
+    if has_circling_requests(context, owner.member) {
+        return None;
+    }
+
     let requests = owner.requests;
     let loses_requests = requests.loses_requests || find_wrong_address(context, owner.member).is_some();
     let Some(rates) = find_present_rates(owner) else { return (!loses_requests).then_some(0.0) };
@@ -124,8 +130,9 @@ fn measure_failed_requests(
     // An application that cannot log in on one node may stop using the other nodes, so a drop there counts as failures, too.
     let is_locked_out = requests.is_locked_out() || (is_any_locked_out && before.is_some());
     if !loses_requests && !is_locked_out {
-        // If requests have stopped without errors, they may fail before they reach the server, so the result is unknown.
-        return (requests.stop.is_none() || counted > 0.0).then_some(counted);
+        // Requests that have stopped may fail before they reach the server. New redirects may not be followed.
+        let is_doubtful = requests.stop.is_some() || requests.doubtful_redirects_since.is_some();
+        return (!is_doubtful || counted > 0.0).then_some(counted);
     }
 
     if let Some(before) = before {
@@ -143,16 +150,13 @@ fn find_present_rates<'a>(node: &ServingNode<'a>) -> Option<&'a RequestRates> {
     Some(node.requests.latest.as_deref().unwrap_or(recent))
 }
 
-/// Returns the failed requests per second in `rates`, plus the failing redirects. If the node has too few errors for a finding, only the
-/// requests that it refused because of its state count as failed.
+/// Returns the failed requests per second in `rates`, plus the failing redirects.
 fn measure_counted_failures(context: &Context<'_>, node: &ServingNode<'_>, rates: &RequestRates) -> f64 {
     let redirects = node.requests.redirects.map_or(0.0, |redirects| redirects.rate);
     if have_errors_stopped(context, node.member) {
         return redirects;
     }
-
-    let errors = if node.requests.errors.is_some() { rates.failed() } else { rates.refused_by_state() };
-    errors + redirects
+    rates.failed() + redirects
 }
 
 /// Whether a node has sent no error since its previous reply. Its rates can still have errors, because they may cover a longer time.

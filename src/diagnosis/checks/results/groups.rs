@@ -9,7 +9,7 @@ mod roles;
 mod summary;
 
 use super::evaluation::CheckResult;
-use super::silent_replicas::explain_by_lag;
+use super::replica_causes::{explain_by_lag, explain_by_loop};
 use crate::checks::prelude::*;
 use crate::checks::reachability::partitioned;
 use crate::checks::{
@@ -40,6 +40,7 @@ pub fn group_findings(context: &Context<'_>, results: &mut [CheckResult], impact
     }
 
     explain_by_lag(results);
+    explain_by_loop(context, results);
     for result in results {
         let CheckState::Firing(findings) = &mut result.state else { continue };
         if let Some(join) = result.check.causes.join_findings {

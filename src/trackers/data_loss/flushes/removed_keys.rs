@@ -70,7 +70,7 @@ impl KeyspaceReading {
             at: view.polled_at,
             databases: databases.collect(),
             has_databases: is_configured || snapshot.has_keys_in_other_databases(),
-            is_cache: is_cache(view, snapshot),
+            is_cache: is_cache(snapshot),
             shard: Arc::clone(&member.shard),
             slots: member.slots.len(),
             is_primary: member.is_primary(),

@@ -1,4 +1,4 @@
-//! Losses on nodes with an eviction policy: only a node that evicts, or is nearly full, is a cache.
+//! Losses on nodes with an eviction policy: `allkeys-*` with a `maxmemory` is a cache, and `volatile-*` only if it is needed.
 
 use crate::checks::polls::{healthy, info_on_all, poll_all};
 use crate::checks::timeline::{Timeline, failed, restarted, with_keys};
@@ -8,7 +8,7 @@ use crate::common::simulated_cluster::{Cluster, Link};
 const PAGE: &str = "data_lost";
 const TICKET: &str = "keys_flushed";
 const SHARD: [&str; 2] = ["m1", "r1"];
-const POLICIES: [&str; 3] = ["volatile-lru", "volatile-ttl", "allkeys-lfu"];
+const POLICIES: [&str; 2] = ["volatile-lru", "volatile-ttl"];
 const FULL: (&str, &str) = ("used_memory", "990000000");
 
 /// Each node has 20,000 keys that live for a day, and uses a fifth of its `maxmemory`.
@@ -57,10 +57,25 @@ fn restart_of_a_node_that_only_may_evict_is_a_ticket() {
 
 #[test]
 fn policy_makes_no_cache_without_a_limit_or_after_a_few_evictions() {
-    for fields in [&[("maxmemory", "0"), ("evicted_keys", "90000")][..], &[("evicted_keys", "30")]] {
-        let before = info_on_all(sessions("allkeys-lru"), fields);
+    let without_limit = [("maxmemory", "0"), ("evicted_keys", "90000")];
+    for (policy, fields) in [("allkeys-lru", &without_limit[..]), ("volatile-lru", &[("evicted_keys", "30")])]
+    {
+        let before = info_on_all(sessions(policy), fields);
 
         assert_eq!(list_reports(&poll_change(&before, &emptied(&before))), [TICKET], "{fields:?}");
+    }
+}
+
+#[test]
+fn declared_cache_that_is_not_full_loses_nothing_in_a_restart_or_a_flush() {
+    for policy in ["allkeys-lru", "allkeys-lfu", "allkeys-random"] {
+        let before = sessions(policy);
+
+        for after in [emptied(&before), flushed(&before)] {
+            let checked = poll_change(&before, &after);
+
+            assert_eq!(list_reports(&checked), [""; 0], "{policy}");
+        }
     }
 }
 
@@ -92,7 +107,7 @@ fn keys_that_the_policy_cannot_evict_are_a_page_on_any_node() {
 
 #[test]
 fn ticket_outlasts_a_restart_of_the_exporter_and_ends_when_half_of_the_keys_are_back() {
-    let before = sessions("allkeys-lru");
+    let before = sessions("volatile-lru");
     let after = emptied(&before);
     let mut timeline = Timeline::new();
     timeline.poll(&before, 2);
@@ -127,7 +142,7 @@ fn promotion_of_an_empty_replica_is_a_ticket_on_a_node_that_only_may_evict() {
 
 #[test]
 fn slots_that_leave_without_their_keys_are_a_ticket_unless_their_owner_was_a_cache() {
-    let store = sessions("allkeys-lru");
+    let store = sessions("volatile-lru");
     let cache = info_on_all(store.clone(), &[FULL]);
     for (before, reports) in [(store, &[TICKET][..]), (cache, &[])] {
         let down = failed(failed(before.clone(), "m1"), "r1");
@@ -141,7 +156,7 @@ fn slots_that_leave_without_their_keys_are_a_ticket_unless_their_owner_was_a_cac
 
 #[test]
 fn flush_of_keys_with_a_long_life_is_reported() {
-    for policy in ["noeviction", "volatile-lru", "allkeys-lru"] {
+    for policy in ["noeviction", "volatile-lru"] {
         let before = sessions(policy);
 
         let checked = poll_change(&before, &flushed(&before));
@@ -177,7 +192,7 @@ fn new_keys_do_not_hide_a_loss_on_a_server_that_counts_no_loaded_keys() {
 
 #[test]
 fn node_that_evicts_after_a_loss_ends_only_a_ticket() {
-    for (policy, reports) in [("noeviction", &[PAGE][..]), ("allkeys-lru", &[])] {
+    for (policy, reports) in [("noeviction", &[PAGE][..]), ("volatile-lru", &[])] {
         let before = sessions(policy);
         let after = emptied(&before).info("m1", "maxmemory_policy", "allkeys-lru");
         let evicting = with_keys(after.clone(), &SHARD, 500).info("m1", "evicted_keys", "900");

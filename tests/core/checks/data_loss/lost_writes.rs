@@ -130,7 +130,7 @@ fn writes_to_a_promoted_replica_are_lost_if_the_old_primary_keeps_the_slots() {
 
 #[test]
 fn lost_writes_of_a_node_that_only_may_evict_are_a_ticket() {
-    let store = info_on_all(healthy(), &[("maxmemory_policy", "allkeys-lru")]);
+    let store = info_on_all(healthy(), &[("maxmemory_policy", "allkeys-lru"), ("maxmemory", "0")]);
 
     let checked = play(&store, write, |last| demote(last, 0));
 

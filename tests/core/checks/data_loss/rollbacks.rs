@@ -99,7 +99,7 @@ fn restart_that_loses_no_lasting_write_is_quiet() {
 
 #[test]
 fn old_snapshot_of_a_node_that_only_may_evict_is_a_ticket() {
-    let store = info_on_all(healthy(), &[("maxmemory_policy", "allkeys-lru")]);
+    let store = info_on_all(healthy(), &[("maxmemory_policy", "allkeys-lru"), ("maxmemory", "0")]);
 
     let checked = play(&store, 100, SAVED);
 

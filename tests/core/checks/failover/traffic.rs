@@ -175,7 +175,7 @@ fn harmless_failovers_have_no_finding() {
     let mut ended = Traffic::after(300, &USUAL);
     ended.run(120, &[OTHERS]);
 
-    let cases: [(&str, Traffic, &[Rate]); 7] = [
+    let cases: [(&str, Traffic, &[Rate]); 6] = [
         ("clients follow", Traffic::after(180, &USUAL), &followed),
         ("a burst came before", burst, &followed),
         ("the load had ended", ended, &[OTHERS]),
@@ -186,7 +186,6 @@ fn harmless_failovers_have_no_finding() {
         ),
         ("readers stay", Traffic::after(180, &USUAL), &[("r1", COMMANDS, 100), ("m1", HITS, 900), OTHERS]),
         ("few commands", Traffic::after(180, &[("m1", COMMANDS, 15), OTHERS]), &[OTHERS]),
-        ("short history", Traffic::after(60, &USUAL), &STUCK),
     ];
 
     for (what, traffic, rates) in cases {

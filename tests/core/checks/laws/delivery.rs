@@ -350,17 +350,14 @@ fn symptom_that_names_its_cause_gets_the_time_to_recover_when_that_cause_ends() 
 }
 
 #[test]
-fn ended_resync_loop_mutes_no_lag_and_is_not_sent_again() {
+fn ended_resync_loop_mutes_no_lag() {
     let resync_loop = Problem::new("resync_loop", 1, 1, 10..100);
-    let lag = Problem::new("replication_lag", 1, 2, 50..400);
+    let lag = Problem { named_cause: Some("resync_loop"), ..Problem::new("replication_lag", 1, 2, 50..400) };
 
-    let night = Night::play(vec![resync_loop.clone(), lag.clone()]);
+    let night = Night::play(vec![resync_loop, lag.clone()]);
 
     let lag_sent_at = night.find_first_delivery(&lag).unwrap();
     assert!((150..=160).contains(&lag_sent_at), "{lag_sent_at}");
-    for (second, delivery) in night.by_second.range(lag_sent_at..) {
-        assert!(!delivery.active.contains(&name_alert_of(&resync_loop)), "{second}");
-    }
 }
 
 #[test]

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use crate::checks::timeline::Timeline;
 use crate::common::scenario::{Analyzer, CheckedPoll, analyze};
 use crate::common::simulated_cluster::Cluster;
 
@@ -115,24 +114,12 @@ fn small_keys_with_a_ttl_do_not_hide_one_large_key() {
 }
 
 #[test]
-fn memory_that_grows_without_more_keys_with_a_ttl_cannot_be_evicted() {
-    let mut timeline = Timeline::new();
-    timeline.poll(&store(50, 50_000), 2);
-    timeline.restart(10);
-
-    assert!(timeline.poll(&store(700, 50_000), 1).is_clear(CODE));
-    assert_eq!(timeline.poll(&store(900, 50_000), 1).findings(CODE).len(), 1);
-
-    let evicting = store(1000, 50_000).info("m1", "evicted_keys", "200000");
-    assert!(timeline.poll(&evicting, 1).is_clear(CODE), "eviction has replaced all keys, so it makes room");
-}
-
-#[test]
 fn cache_that_fills_with_keys_or_gets_larger_values_is_healthy() {
     let filling = [store(20, 10_000), store(400, 200_000), store(1000, 500_000)];
     let larger_values = [store(1000, 500_000), store(1000, 200_000), store(1000, 20_000)];
+    let growing_values = [store(50, 50_000), store(700, 50_000), store(950, 50_000)];
 
-    for clusters in [filling, larger_values] {
+    for clusters in [filling, larger_values, growing_values] {
         assert!(watch(60, clusters.into_iter()).iter().all(|checked| checked.is_clear(CODE)));
     }
 }

@@ -226,16 +226,59 @@ fn with_announced_address() -> Cluster {
 }
 
 #[test]
-fn nodes_that_announce_one_address_and_just_fit_into_one_machine_are_reported() {
-    let mut with_own_limits = Analyzer::new();
-    with_own_limits.setup.limits.host_memory_bytes = Some(10_000_000_000);
+fn nodes_that_announce_one_address_and_would_fill_one_machine_are_unknown_without_their_size() {
+    let mut with_size = Analyzer::new();
+    with_size.setup.limits.host_memory_bytes = Some(10_000_000_000);
 
-    let checked = analyze(&with_announced_address());
+    assert!(analyze(&with_announced_address()).unknown("memory_exhaustion").contains("host_memory_bytes"));
+    assert!(with_size.poll(&with_announced_address()).is_clear("memory_exhaustion"));
+}
 
-    let summary = &checked.finding("memory_exhaustion").summary;
-    assert!(summary.contains("6 nodes use 9.0 GB of its 10.0 GB"), "{summary}");
-    assert!(summary.contains("they probably share one machine"), "{summary}");
-    assert!(with_own_limits.poll(&with_announced_address()).findings("memory_exhaustion").is_empty());
+/// The first replica needs so many GB for the keys that its primary keeps in 1 GB. Both have a `maxmemory` of 2 GB.
+fn with_large_replica(used_gb: f64) -> Cluster {
+    let used = format!("{:.0}", used_gb * 1e9);
+    let cluster = with_memory("volatile-lru", "2000000000", "1000000000", "1000000000");
+    let mut cluster =
+        info_on_all(cluster, &[("used_memory_dataset", "990000000"), ("db0", "keys=900,expires=900")]);
+    for field in ["used_memory", "used_memory_rss", "used_memory_dataset"] {
+        cluster = cluster.info("r1", field, &used);
+    }
+    cluster
+}
+
+#[test]
+fn replica_above_its_maxmemory_fills_its_host_and_the_keys_are_not_blamed() {
+    for used_gb in [8.5, 9.2, 9.7] {
+        let checked = analyze(&with_large_replica(used_gb));
+
+        let summary = &checked.finding("memory_exhaustion").summary;
+        assert!(summary.contains("used by replica 10.0.0.4:6379 beyond what its primary needs"), "{summary}");
+        checked.assert_steps("memory_exhaustion", &["Find out what `10.0.0.4:6379` keeps", "Give"]);
+    }
+}
+
+#[test]
+fn shard_whose_only_replica_would_evict_its_keys_is_not_ready_for_a_failover() {
+    let checked = analyze(&with_large_replica(5.0));
+
+    let summary = &checked.finding("failover_not_ready").summary;
+    assert!(summary.contains("10.0.0.4:6379 uses 5.0 GB and has a maxmemory of 2.0 GB"), "{summary}");
+    checked.assert_steps("failover_not_ready", &["Remove the weakness"]);
+    assert!(
+        analyze(&with_large_replica(5.0).join_replica("x1", "m1").info("x1", "db0", "keys=900,expires=900"))
+            .is_clear("failover_not_ready")
+    );
+}
+
+#[test]
+fn replica_of_a_full_cache_may_exceed_its_maxmemory_a_little() {
+    let cache = with_memory("allkeys-lru", "1000000000", "1000000000", "1050000000");
+
+    assert!(analyze(&cache.clone().info("r1", "used_memory", "1120000000")).is_clear("failover_not_ready"));
+    assert_eq!(
+        analyze(&cache.info("r1", "used_memory", "3000000000")).findings("failover_not_ready").len(),
+        1
+    );
 }
 
 #[test]
@@ -247,7 +290,7 @@ fn announced_address_at_which_the_nodes_listen_is_one_machine() {
 
     let checked = analyzer.poll(&bound);
 
-    assert!(!checked.finding("memory_exhaustion").summary.contains("probably"));
+    assert!(checked.finding("memory_exhaustion").summary.contains("6 nodes use 9.0 GB of its 10.0 GB"));
 }
 
 #[test]

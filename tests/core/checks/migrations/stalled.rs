@@ -342,9 +342,10 @@ fn target_that_may_evict_needs_room_unless_the_cluster_is_a_cache() {
     let moving =
         healthy().open_slot(5, "m1", "m2").key_count("m1", 5, 900).info("m1", "db0", "keys=1000,expires=0");
     let moving = moving.info("m1", "used_memory", "700000000").info("m1", "used_memory_dataset", "690000000");
-    let store =
-        moving.info("m1", "maxmemory_policy", "allkeys-lru").info("m2", "maxmemory_policy", "allkeys-lru");
-    let cache = store.clone().info("m1", "evicted_keys", "5000");
+    let with_policy =
+        |policy| moving.clone().info("m1", "maxmemory_policy", policy).info("m2", "maxmemory_policy", policy);
+    let store = with_policy("volatile-lru");
+    let cache = with_policy("allkeys-lru");
 
     assert_eq!(poll_twice(&store, &store).findings("migration_unsafe").len(), 1);
     assert!(poll_twice(&cache, &cache).is_clear("migration_unsafe"));

@@ -121,7 +121,8 @@ fn record_keeps_the_highest_priority_that_became_due_and_names_the_cause() {
 #[test]
 fn finding_that_harms_no_client_joins_no_others() {
     let mut zones = Zones::new(3);
-    let unsaved = zones.healthy.clone().info("r1", "rdb_last_bgsave_status", "err");
+    let unsaved =
+        zones.healthy.clone().info("r1", "aof_enabled", "1").info("r1", "aof_last_bgrewrite_status", "err");
 
     zones.wait(&unsaved, 320);
     zones.wait(&unsaved.clone().link("r1", Link::Down { seconds: 9 }), 140);

@@ -1,7 +1,7 @@
 //! Errors and refused logins from before the start of the exporter are harmless only while the successful requests go on.
 
 use super::traffic::Each::{self, Failed, Ok};
-use super::{Traffic, USUAL, describe, priority, usual_and, worst_priority};
+use super::{Traffic, USUAL, priority, usual_and, worst_priority};
 
 const READS: [Each; 1] = [Ok("get", 100.0)];
 const REFUSED: [Each; 1] = [Failed("auth", "WRONGPASS", 5.0)];
@@ -112,27 +112,17 @@ fn old_errors_stay_old_when_the_requests_fall_later() {
 }
 
 #[test]
-fn lockout_that_began_shortly_before_the_start_is_a_p2() {
-    let mut traffic = start_after(&[(&USUAL, 720), (&REFUSED, 24)]);
-
-    let checked = traffic.poll(&REFUSED, 40);
-
-    assert_eq!(checked.is_due("requests_failing"), Some(true));
-    let (situation, summary) = describe(&checked);
-    assert_eq!(situation, "logins_are_refused");
-    assert!(summary.contains("Before the exporter started, about 100 requests/s succeeded"), "{summary}");
-
-    // The application is back, and one of its instances still has the wrong password.
-    assert_eq!(priority(&traffic.poll(&usual_and(&REFUSED), 6)), "P3");
-}
-
-#[test]
 fn forgotten_client_from_before_the_start_is_a_ticket() {
     let served = usual_and(&REFUSED);
     let cases = [
         ("the application is served", start_after(&[(&USUAL, 720), (&served, 24)]), &served[..]),
         ("refused next to all requests", start_after(&[(&served, 720)]), &REFUSED),
         ("refused for seven hours", start_after(&[(&USUAL, 6000), (&served, 5040)]), &REFUSED),
+        (
+            "nothing shows whether the application is idle",
+            start_after(&[(&USUAL, 720), (&REFUSED, 24)]),
+            &REFUSED,
+        ),
         ("no application", start_after(&[(&[], 720), (&REFUSED, 24)]), &REFUSED),
     ];
 

@@ -183,3 +183,26 @@ fn replica_counts_the_successes_of_each_command_whose_failures_it_counts() {
         assert_eq!(all.sum("rediscluster_node_requests_failed_total", &[]), 40.0, "{command}");
     }
 }
+
+#[test]
+fn errors_that_are_too_few_for_a_finding_count_in_the_share() {
+    let checked = change(&USUAL, &[Ok("get", 66.0), Ok("set", 30.0), Failed("get", "WRONGTYPE", 4.0)]);
+
+    assert_eq!(checked.firing_of(&["requests_failing", "client_errors"]), [""; 0]);
+    let share = find_impact(&checked).commands.unwrap().ratio;
+    assert!((share - 0.04).abs() < 0.001, "{share}");
+}
+
+#[test]
+fn share_is_unknown_while_requests_circle_between_ask_and_moved() {
+    for (is_imported, share) in [(true, Some(0.0)), (false, None)] {
+        let mut traffic = Traffic::after(&USUAL, 5);
+        let cluster = traffic.cluster.clone();
+        traffic.cluster =
+            if is_imported { cluster.open_slot(42, "m1", "m2") } else { cluster.migrating("m1", 42, "m2") };
+
+        let checked = traffic.poll(&usual_and(&[Rejected("get", "ASK", 40.0)]), 6);
+
+        assert_eq!(find_impact(&checked).commands.map(|commands| commands.ratio), share);
+    }
+}

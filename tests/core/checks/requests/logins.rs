@@ -137,3 +137,19 @@ fn logins_that_grow_as_the_old_connections_close_page() {
     let checked = traffic.poll(&[Failed("auth", "WRONGPASS", 100.0)], 10);
     assert_eq!(priority(&checked), "P1");
 }
+
+#[test]
+fn lockout_is_no_ticket_next_to_a_forgotten_client_with_more_refusals() {
+    let forgotten = [Failed("auth", "WRONGPASS", 10.0)];
+    for (logins, is_on_same_node) in [(0.6, true), (6.0, true), (1.0, false)] {
+        let mut traffic = Traffic::with_past(&[]);
+        let (here, elsewhere) =
+            if is_on_same_node { (&forgotten[..], &[][..]) } else { (&[][..], &forgotten[..]) };
+        traffic.poll_shards(&usual_and(here), &usual_and(elsewhere), 80);
+
+        let locked_out = [here, &[Failed("auth", "WRONGPASS", logins)]].concat();
+        let polls = traffic.poll_shards(&locked_out, elsewhere, 60);
+
+        assert_eq!(polls[59].is_due("requests_failing"), Some(true), "{logins}");
+    }
+}

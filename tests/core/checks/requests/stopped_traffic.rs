@@ -99,3 +99,15 @@ fn lookups_of_the_slots_leave_a_stop_a_note() {
     assert_eq!(worst_priority(&polls), "");
     assert_eq!(polls[19].0.notes.len(), 1);
 }
+
+#[test]
+fn applications_are_not_called_quiet_while_a_node_refuses_them() {
+    let mut traffic = Traffic::with_past(&[]);
+    traffic.poll_shards(&USUAL, &USUAL, 20);
+
+    let polls = traffic.poll_shards(&[Each::Rejected("set", "OOM", 20.0)], &[], 12);
+
+    let notes = &polls[11].0.notes;
+    assert!(notes[0].content.summary.starts_with("requests to 2 primaries fell"), "{notes:?}");
+    assert!(!notes[0].content.summary.contains("quiet"), "{notes:?}");
+}

@@ -103,7 +103,7 @@ fn can_serve_old_keys(context: &Context<'_>, replica: &Member, primary: &Member)
     }
 
     let starts_empty = find_persistence(context, primary) == Some(Persistence::Nothing);
-    !(starts_empty && replica.snapshot_with_info().is_some_and(|own| is_cache(context.view, own)))
+    !(starts_empty && replica.snapshot_with_info().is_some_and(is_cache))
 }
 
 /// Whether a replica that does not reply may still run, with keys in its memory.

@@ -8,6 +8,7 @@ use crate::checks::prelude::*;
 use rce_cluster::model::cluster_nodes::{OpenSlot, SlotDirection};
 use rce_cluster::model::formats::format_rate;
 use rce_cluster::model::migration::MigrationMechanism;
+use rce_trackers::counter_rates::Counter;
 
 /// A slot that only one node shows as open: source and target, reason, slot.
 type InconsistentSlot = (MigrationEnds, &'static str, u16);
@@ -62,6 +63,22 @@ fn is_open_on_other_node(view: &ClusterView, open: &OpenSlot) -> Option<bool> {
     let Some(peer) = view.member(open.peer) else { return Some(false) };
     let there = peer.cluster_nodes()?.open_slots.iter();
     Some(there.filter(|other| other.slot == open.slot).any(|other| other.direction != open.direction))
+}
+
+/// Whether an owner sends clients with ASK to a node that does not import the slot. That node sends them back with MOVED, or does not reply.
+pub(in crate::checks) fn has_circling_requests(context: &Context<'_>, owner: &Member) -> bool {
+    let Some(table) = owner.cluster_nodes() else { return false };
+    let is_dead_end = |open: &OpenSlot| {
+        open.direction == SlotDirection::Migrating && is_open_on_other_node(context.view, open) != Some(true)
+    };
+    if !table.open_slots.iter().any(is_dead_end) {
+        return false;
+    }
+
+    let asks = context
+        .replying_node(owner.id)
+        .and_then(|node| context.rate_of_last_minute(node, Counter::AskReplies));
+    asks.is_none_or(|rate| rate > 0.0)
 }
 
 /// Whether a node has failed and owns no slots. Before Valkey 8, a replica that took over its slots does not know that they are open.

@@ -41,12 +41,19 @@ const ABOUT_A_SHARD: [&str; 9] = [
 const OPEN_AFTER_END: (&str, u64) = ("resync_loop", 900);
 
 /// Causes that some findings name themselves, each after the check of such a finding.
-const NAMED_CAUSES: [(&str, &str); 6] = [
+const NAMED_CAUSES: [(&str, &str); 13] = [
     ("clients_near_limit", "connections_refused"),
     ("node_unreachable", "slots_uncovered"),
     ("node_unreachable", "replication_lag"),
     ("failover_not_ready", "replication_lag"),
     ("clients_rejected", "resync_loop"),
+    ("replica_link_down", "resync_loop"),
+    ("replication_lag", "resync_loop"),
+    ("replication_lag_critical", "resync_loop"),
+    ("failover_not_ready", "persistence_failing"),
+    ("node_slow", "memory_swapping"),
+    ("redirect_storm", "failover_traffic_missing"),
+    ("redirect_storm", "requests_failing"),
     ("requests_failing", "failover_traffic_missing"),
 ];
 
