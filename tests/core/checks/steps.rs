@@ -13,6 +13,7 @@ mod hidden_winners;
 mod incident_reports;
 mod missing_nodes;
 mod new_replicas;
+mod orphaned_replicas;
 mod pods;
 mod possible_owners;
 mod procedures;

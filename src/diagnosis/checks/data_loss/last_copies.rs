@@ -133,6 +133,9 @@ fn list_roles(context: &Context<'_>, node: &Member) -> Vec<&'static str> {
 /// them.
 fn judge_save(context: &Context<'_>, node: &Member) -> (Vec<&'static str>, String) {
     let mut roles = vec![role::UNSAVED];
+    if has_stopped_before_aof_of_primary(context, node) {
+        roles.push(role::NOT_RESTORED);
+    }
     if judge_last_copy(context, node) == LastCopy::Unknown {
         roles.push(role::SAVED_IN_DOUBT);
     }
@@ -142,6 +145,27 @@ fn judge_save(context: &Context<'_>, node: &Member) -> (Vec<&'static str>, Strin
         roles.push(role::MISSED_DELETION);
     }
     (roles, stakes::describe_stakes(context, node))
+}
+
+/// Whether a stopped replica has no write that the AOF of its stopped primary lacks, because that primary went on working after it. The files
+/// of such a replica are copied only in case the AOF does not load, which `data_lost` then reports.
+fn has_stopped_before_aof_of_primary(context: &Context<'_>, replica: &Member) -> bool {
+    /// Seconds by which the primary must have outlived the next poll. With `appendfsync everysec`, an AOF can lack two seconds of writes.
+    const MIN_LEAD: f64 = 3.0;
+
+    let Some(primary) = context.view.primary_of(replica) else { return false };
+    if !is_started_later(context, replica) || judge_last_copy(context, replica) != LastCopy::No {
+        return false;
+    }
+    if persistence_at_failure(context, primary) != Some(Persistence::EveryWrite)
+        || has_failed_to_save(context, primary)
+    {
+        return false;
+    }
+
+    let silences =
+        seconds_since_last_reply(context, replica.id).zip(seconds_since_last_reply(context, primary.id));
+    silences.is_some_and(|(own, of_primary)| own - of_primary >= context.interval.as_secs_f64() + MIN_LEAD)
 }
 
 /// The replicas of a primary that cannot save. Such a replica crashes at the next write that it receives.

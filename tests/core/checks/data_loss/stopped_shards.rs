@@ -126,6 +126,18 @@ fn primary_starts_first_after_a_choice_between_two_files() {
 }
 
 #[test]
+fn replica_that_stopped_before_a_primary_with_an_aof_is_copied_and_not_offered_for_a_restore() {
+    let with_aof = on_all(with_rdb_files(), |it, name| it.info(name, "aof_enabled", "1"));
+
+    let one_by_one = play(with_aof.clone(), &[Freeze, Kill("r1"), Kill("m1")]);
+    let together = play(with_aof, &[KillBoth]);
+
+    assert_eq!(list_actions(&one_by_one), ["Copy m1", "Start m1", "Start r1"]);
+    assert!(one_by_one.shown_steps(CHECK)[1].contains("`10.0.0.4:6379` to a safe place"));
+    assert_eq!(list_actions(&together).last().unwrap(), "Decide r1");
+}
+
+#[test]
 fn disks_get_free_space_before_a_choice_that_starts_a_node() {
     let with_failed_save = |name| with_rdb_files().info(name, "rdb_last_bgsave_status", "err");
     let cases = [
