@@ -249,6 +249,8 @@ pub struct NodeRequests {
     /// The last poll before a run of `MOVED` replies that clients may not be following, while that run is still too short to count as
     /// failing.
     pub doubtful_redirects_since: Option<MonotonicTime>,
+    /// Whether requests may fail although no failure is counted: they have stopped, logins are refused, or redirects may not be followed.
+    pub may_fail_uncounted: bool,
     /// Whether some clients wait for the node or do not reach it, so that its requests do not show what applications want.
     pub is_impaired: bool,
     /// Whether there is a sign that requests hang or do not arrive, so that missing requests count as failed. Slow replies are no

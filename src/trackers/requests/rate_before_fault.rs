@@ -14,7 +14,7 @@ use rce_cluster::model::time::MonotonicTime;
 /// Length of each half of the measured time, in seconds.
 const HALF_SECONDS: f64 = 15.0;
 /// The fewest seconds that give a rate. Polls are joined into one step until the step is that long.
-const MIN_SECONDS: f64 = 3.0;
+pub(super) const MIN_SECONDS: f64 = 3.0;
 /// Seconds by which a gradual fault can precede its first sign. Clients are also taken to need this long to return after any fault.
 const DOUBTFUL_SECONDS: f64 = 10.0;
 /// The lower and the upper limit of a rate are widened by this share, because even a steady load varies.

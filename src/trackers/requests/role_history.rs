@@ -8,7 +8,7 @@ use super::facts::{COLLAPSED, ErrorLevel, MIN_STOPPED_REQUESTS, RequestErrors, R
 use super::fall::{FallWatch, Successes, has_fallen};
 use super::node_rates::{NodeRates, OutsideFacts};
 use super::old_errors::{NewErrors, OldErrors};
-use super::rate_before_fault::{RecentRequests, has_changed};
+use super::rate_before_fault::{MIN_SECONDS, RecentRequests, has_changed};
 use rce_cluster::model::check_limits::Limits;
 use rce_cluster::model::cluster_view::Member;
 use rce_cluster::model::time::MonotonicTime;
@@ -47,6 +47,19 @@ impl RoleHistory {
     pub(super) fn find_usual_rate(&self) -> Option<f64> {
         let usual = self.baseline.usual()?.successful;
         Some(self.recent.measure().map_or(usual, |recent| recent.high.min(usual)))
+    }
+
+    /// Whether the requests have stopped. The last polls can show that up to half a minute before `stop` does.
+    pub(super) fn has_stopped(&self) -> bool {
+        if self.stop.is_some() {
+            return true;
+        }
+
+        let Some((lowest, recent)) = self.baseline.find_lowest().zip(self.recent.measure()) else {
+            return false;
+        };
+        let now = Successes { per_second: recent.likely, seconds: MIN_SECONDS };
+        lowest >= MIN_STOPPED_REQUESTS && has_fallen(lowest, now, COLLAPSED)
     }
 
     /// Judges new rates, and learns from them if the node serves its requests.

@@ -210,6 +210,10 @@ impl RequestTracker {
             // The state files of earlier versions have only the usual rate.
             let stored = counters.requests.usual.map(|(rate, at)| RateBeforeFault::from_steady(rate, at));
             counters.requests.before_fault = role.recent.measure().or(stored);
+
+            let refuses_logins = counters.requests.recent.as_ref().is_some_and(|it| it.wrong_logins > 0.0);
+            counters.requests.may_fail_uncounted =
+                refuses_logins || counters.redirects.is_watching() || role.has_stopped();
         }
     }
 

@@ -92,6 +92,7 @@ fn impact_with_failed_requests(
             wanted += own;
             wanted += rates.successful;
             failed += own;
+            is_known &= rates.wrong_logins <= 0.0;
         }
     }
 
@@ -130,9 +131,7 @@ fn measure_failed_requests(
     // An application that cannot log in on one node may stop using the other nodes, so a drop there counts as failures, too.
     let is_locked_out = requests.is_locked_out() || (is_any_locked_out && before.is_some());
     if !loses_requests && !is_locked_out {
-        // Requests that have stopped may fail before they reach the server. New redirects may not be followed.
-        let is_doubtful = requests.stop.is_some() || requests.doubtful_redirects_since.is_some();
-        return (!is_doubtful || counted > 0.0).then_some(counted);
+        return (!requests.may_fail_uncounted || counted > 0.0).then_some(counted);
     }
 
     if let Some(before) = before {

@@ -81,7 +81,7 @@ fn share_of_failing_commands_is_measured() {
     assert_eq!(ratio(&refused_writes), Some(30.0));
 
     let forgotten_client = change(&USUAL, &usual_and(&[Failed("auth", "WRONGPASS", 30.0)]));
-    assert_eq!(ratio(&forgotten_client), Some(0.0));
+    assert_eq!(ratio(&forgotten_client), None, "nothing shows how many requests that client would send");
 
     let mut locked_out = Traffic::after(&USUAL, 5);
     locked_out.set("m1", "connected_clients", "9");
@@ -205,4 +205,23 @@ fn share_is_unknown_while_requests_circle_between_ask_and_moved() {
 
         assert_eq!(find_impact(&checked).commands.map(|commands| commands.ratio), share);
     }
+}
+
+#[test]
+fn share_is_never_0_next_to_refusals_that_may_be_failed_requests() {
+    for doubtful in [Failed("auth", "WRONGPASS", 3.0), Rejected("mget", "TRYAGAIN", 8.0)] {
+        let checked = change(&USUAL, &usual_and(&[doubtful]));
+
+        assert_eq!(find_impact(&checked).commands, None);
+    }
+}
+
+#[test]
+fn share_is_unknown_from_the_first_polls_after_the_requests_to_a_shard_have_stopped() {
+    let mut traffic = Traffic::with_past(&[]);
+    traffic.poll_shards(&USUAL, &USUAL, 20);
+
+    let polls = traffic.poll_shards(&[], &USUAL, 8);
+
+    assert!(polls[1..].iter().all(|checked| find_impact(checked).commands.is_none()));
 }
