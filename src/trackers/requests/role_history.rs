@@ -149,11 +149,13 @@ impl RoleHistory {
     /// Compares the requests with those before the refused logins rose. Returns the new value for `login_rise`.
     fn follow_refused_logins(&self, node: &NodeRates<'_>, now: MonotonicTime) -> FallWatch {
         let Some(usual) = node.usual else { return FallWatch::default() };
-        // A client may log in on a node that it does not use otherwise. Then the requests of the other shards decide.
-        let (before, per_second) = if usual.successful < MIN_USUAL_REQUESTS {
-            (usual.elsewhere, node.level.elsewhere)
-        } else {
-            (usual.successful, node.level.successful)
+        // On a node that usually has hardly any requests, those of its last half minute decide. Without these, the other shards decide,
+        // because a client may log in on a node that it does not use otherwise.
+        let recent = self.recent.measure().map_or(0.0, |recent| recent.low);
+        let own = [usual.successful, recent].into_iter().find(|rate| *rate >= MIN_USUAL_REQUESTS);
+        let (before, per_second) = match own {
+            Some(own) => (own, node.level.successful),
+            None => (usual.elsewhere, node.level.elsewhere),
         };
 
         let mut watch = self.login_rise;

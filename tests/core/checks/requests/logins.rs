@@ -153,3 +153,14 @@ fn lockout_is_no_ticket_next_to_a_forgotten_client_with_more_refusals() {
         assert_eq!(polls[59].is_due("requests_failing"), Some(true), "{logins}");
     }
 }
+
+#[test]
+fn lockout_pages_on_a_node_whose_requests_have_only_just_risen() {
+    let mut traffic = Traffic::with_past(&[]);
+    traffic.poll_shards(&[Ok("set", 1.0)], &USUAL, 30);
+    traffic.poll_shards(&[Ok("set", 8.0)], &USUAL, 10);
+
+    let polls = traffic.poll_shards(&[Failed("auth", "WRONGPASS", 8.0)], &USUAL, 160);
+
+    assert!(polls[5..].iter().all(|checked| priority(checked) == "P1"));
+}
