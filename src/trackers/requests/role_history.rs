@@ -15,6 +15,8 @@ use rce_cluster::model::time::MonotonicTime;
 
 /// A stop of the requests has ended when this share of the earlier rate is back.
 const RETURNED: f64 = 0.3;
+/// The estimates of single polls show a stop if this share of the requests is left. They include some commands of other monitors.
+const ESTIMATED_STOP: f64 = 0.25;
 /// A stop of the requests is reported for at most this many seconds. After that, the low rate counts as normal.
 const MAX_STOP_SECONDS: f64 = 3600.0;
 /// Old errors count as new again if at most this share of the successful requests is left after they rose.
@@ -59,7 +61,7 @@ impl RoleHistory {
             return false;
         };
         let now = Successes { per_second: recent.likely, seconds: MIN_SECONDS };
-        lowest >= MIN_STOPPED_REQUESTS && has_fallen(lowest, now, COLLAPSED)
+        lowest >= MIN_STOPPED_REQUESTS && has_fallen(lowest, now, ESTIMATED_STOP)
     }
 
     /// Judges new rates, and learns from them if the node serves its requests.
@@ -151,7 +153,7 @@ impl RoleHistory {
         let Some(usual) = node.usual else { return FallWatch::default() };
         // On a node that usually has hardly any requests, those of its last half minute decide. Without these, the other shards decide,
         // because a client may log in on a node that it does not use otherwise.
-        let recent = self.recent.measure().map_or(0.0, |recent| recent.low);
+        let recent = self.recent.measure().map_or(0.0, |recent| recent.likely);
         let own = [usual.successful, recent].into_iter().find(|rate| *rate >= MIN_USUAL_REQUESTS);
         let (before, per_second) = match own {
             Some(own) => (own, node.level.successful),

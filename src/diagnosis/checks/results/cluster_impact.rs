@@ -101,12 +101,20 @@ fn impact_with_failed_requests(
         commands.per_second += failed;
     }
     let is_close = !failing.is_empty() || divide(unknown, wanted) <= MAX_UNKNOWN_SHARE;
-    let is_exact = is_known && !find_client_delays(context.view, context.history).may_cause_timeouts();
+    let may_time_out = find_client_delays(context.view, context.history).may_cause_timeouts()
+        || has_recent_handover(context);
+    let is_exact = is_known && !may_time_out;
     let is_lower_limit = is_close && impact.commands.is_some_and(|commands| commands.ratio > 0.0);
     if !is_exact && !is_lower_limit {
         impact.commands = None;
     }
     impact
+}
+
+/// Whether a handover was requested just now. It pauses the writes of its shard, and no server counts those that time out meanwhile.
+fn has_recent_handover(context: &Context<'_>) -> bool {
+    let last = context.history.handover_requests.last();
+    last.is_some_and(|requests| context.view.polled_at.seconds_since(requests.seen_at) <= MAX_PAUSE_SECONDS)
 }
 
 /// Measures the requests per second that fail on an owner of slots; `None` if that is not known. Requests that hang or do not arrive
@@ -167,3 +175,6 @@ fn have_errors_stopped(context: &Context<'_>, member: &Member) -> bool {
 
 /// The maximum share of requests with an unknown outcome for which the failed share of the cluster is still reported, as a lower limit.
 const MAX_UNKNOWN_SHARE: f64 = 0.1;
+
+/// The longest time for which a handover pauses writes.
+const MAX_PAUSE_SECONDS: f64 = 10.0;

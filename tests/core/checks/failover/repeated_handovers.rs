@@ -1,5 +1,6 @@
 //! Handovers that are repeated again and again are one problem, and those of planned work are none.
 
+use rce_cluster::model::impact::Impact;
 use rce_diagnosis::checks::CheckSettings;
 
 use crate::checks::polls::healthy;
@@ -270,4 +271,15 @@ fn handovers_explain_no_later_full_syncs() {
     }
 
     assert_eq!(shard.poll(1).findings(LOOP).len(), 1);
+}
+
+#[test]
+fn share_of_failing_commands_is_unknown_while_a_handover_may_pause_writes() {
+    let mut shard = Shard::new();
+
+    let requested = shard.request().poll(1);
+    let later = shard.poll(3);
+
+    assert!(requested.0.impact.unwrap().iter().any(Impact::is_unknown));
+    assert!(!later.0.impact.unwrap().iter().any(Impact::is_unknown));
 }

@@ -158,7 +158,7 @@ fn lockout_is_no_ticket_next_to_a_forgotten_client_with_more_refusals() {
 fn lockout_pages_on_a_node_whose_requests_have_only_just_risen() {
     let mut traffic = Traffic::with_past(&[]);
     traffic.poll_shards(&[Ok("set", 1.0)], &USUAL, 30);
-    traffic.poll_shards(&[Ok("set", 8.0)], &USUAL, 10);
+    traffic.poll_shards(&[Ok("set", 8.0)], &USUAL, 5);
 
     let polls = traffic.poll_shards(&[Failed("auth", "WRONGPASS", 8.0)], &USUAL, 160);
 
