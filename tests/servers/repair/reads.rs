@@ -154,7 +154,10 @@ fn run_read(cluster: &Cluster, operator: &Operator, hardship: Hardship, read: &s
         cluster.resume(cluster.primary(0));
     }
 
-    let ended = if read.starts_with("serve") {
+    // `repair wait` does not end while a slot has no owner.
+    let has_unassigned_slot = matches!(hardship, Hardship::NarrowAcl | Hardship::Frozen);
+    let is_endless = read.starts_with("serve") || (read.starts_with("repair wait") && has_unassigned_slot);
+    let ended = if is_endless {
         sleep(SOME_SECONDS);
         running.interrupt("TERM")
     } else {
