@@ -157,16 +157,6 @@ fn replica_with_readers_is_reported_during_a_full_sync_that_makes_progress() {
 }
 
 #[test]
-fn lookups_of_the_slot_map_are_no_readers() {
-    let mut stream = start_sync();
-    stream.work = with(&IDLE, &[Calls("cluster|slots", 2.0, 0.001), Calls("cluster|shards", 0.4, 0.001)]);
-
-    let polls = poll_sync(&mut stream, 0..LONG_ENOUGH, |it, poll| send_file(it, 10 * poll));
-
-    assert!(polls[1..].iter().all(|poll| poll.is_clear(LINK)));
-}
-
-#[test]
 fn requests_from_before_a_failover_are_no_readers_of_the_old_primary() {
     let mut stream = Stream::new();
     stream.change(|it| it.promote("r1"));

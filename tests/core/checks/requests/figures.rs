@@ -8,6 +8,7 @@ use super::traffic::Each::{Counter, Failed, Ok, Rejected};
 use super::{Traffic, USUAL, change, usual_and};
 use crate::common::analyzed_replies::samples;
 use crate::common::scenario::CheckedPoll;
+use crate::common::simulated_cluster::Link;
 
 /// The requests of the first primary, and the failed ones.
 pub(super) fn read_counters(checked: &CheckedPoll) -> (u64, u64) {
@@ -224,4 +225,19 @@ fn share_is_unknown_from_the_first_polls_after_the_requests_to_a_shard_have_stop
     let polls = traffic.poll_shards(&[], &USUAL, 8);
 
     assert!(polls[1..].iter().all(|checked| find_impact(checked).commands.is_none()));
+}
+
+#[test]
+fn lookups_of_the_slot_map_are_no_reads_from_a_replica() {
+    let lookups = [Ok("cluster|slots", 2.0), Ok("cluster|shards", 0.4)];
+    for (reads, is_read) in [(0.0, false), (0.2, true)] {
+        let mut traffic = Traffic::after(&[], 1);
+        traffic.node = "r1";
+        traffic.cluster = traffic.cluster.clone().link("r1", Link::Down { seconds: 300 });
+
+        let checked = traffic.poll(&[&lookups[..], &[Ok("get", reads)]].concat(), 6);
+
+        let summary = &checked.finding("replica_link_down").summary;
+        assert_eq!(summary.contains("Clients read from this replica"), is_read, "{summary}");
+    }
 }
