@@ -10,7 +10,7 @@
 //! A loss of keys is reported until half of the keys are back, for a day at most. The condition is in the module `trackers::data_loss`: a
 //! client that deletes keys, slots that moved with their keys and a cache that refills are no loss.
 //!
-//! A node whose policy allows eviction, but which neither evicts nor is nearly full, may be a cache or not. Its losses page nobody:
+//! A node whose policy allows eviction may be a cache, even if `shard::caches` does not show that. Its losses page nobody:
 //! `keys_flushed` reports them.
 
 use super::last_copies::{find_primary_with_loss, may_have_last_copy};
