@@ -101,7 +101,8 @@ fn trimmed_and_unknown_lags_get_notes_and_no_lag_exceeds_the_length() {
     for key in ["healthy", "trimmed", "late"] {
         fill_stream(&cluster, node, key);
     }
-    cluster.cli(node, &["XTRIM", "trimmed", "MAXLEN", "5"]);
+    // More entries stay than the group has read. Otherwise it may have read them all, and its lag is unknown on Redis 7.0.
+    cluster.cli(node, &["XTRIM", "trimmed", "MAXLEN", "12"]);
     cluster.cli(node, &["XGROUP", "CREATE", "late", "idle", "$"]);
     cluster.cli(node, &["XADD", "late", "*", "a", "1"]);
     if !cluster.cli(node, &["XINFO", "GROUPS", "healthy"]).contains("lag") {
@@ -113,17 +114,17 @@ fn trimmed_and_unknown_lags_get_notes_and_no_lag_exceeds_the_length() {
     let samples = exporter.fresh();
     let notes = fetch_notes(&exporter);
 
-    assert_eq!(samples.value("rediscluster_stream_group_lag_entries", &[("key", "trimmed")]), 5.0);
+    assert_eq!(samples.value("rediscluster_stream_group_lag_entries", &[("key", "trimmed")]), 12.0);
     assert_eq!(find_keys(&notes, "stream_lag_unknown"), "\"late\" (group \"idle\": at most 31 unread)");
 
     let losses = ["stream_entries_removed_unread", "stream_groups_at_oldest_entry"]
         .map(|code| find_keys(&notes, code));
     match samples.find("rediscluster_stream_group_removed_unread_entries_total", &[("key", "trimmed")]) {
         Some(removed) => {
-            assert_eq!(removed, 15.0);
-            assert_eq!(losses, ["\"trimmed\" (group \"workers\": at least 15 entries)", ""]);
+            assert_eq!(removed, 8.0);
+            assert_eq!(losses, ["\"trimmed\" (group \"workers\": at least 8 entries)", ""]);
         }
-        None => assert_eq!(losses, ["", "\"trimmed\" (group \"workers\": 5 unread)"]),
+        None => assert_eq!(losses, ["", "\"trimmed\" (group \"workers\": 12 unread)"]),
     }
 }
 
