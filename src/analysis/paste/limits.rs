@@ -84,7 +84,7 @@ fn describe_migrations(view: &ClusterView) -> Vec<String> {
     let mut entries = Vec::new();
     for ([source, target], slots) in slots_by_ends.iter().take(MAX_MIGRATIONS) {
         let count = format_count(slots.len(), "slot");
-        let numbers = join_first(&Vec::from_iter(slots.iter()), MAX_SLOTS);
+        let numbers = join_first(slots.iter(), MAX_SLOTS);
         entries.push(format!(
             "A migration of {count} from {source} to {target} is open: {numbers}. It is stuck if a later CLUSTER NODES shows the same \
              slots in brackets."
