@@ -172,7 +172,12 @@ impl Cluster {
     pub(crate) fn replace(mut self, name: &str, by: &str) -> Self {
         let address = self.address(name);
         self.insert(by, None, 0);
-        self.at(by, &address).strangers(&[by]).kill(name).with(name, |node| node.process = Process::Gone)
+        self.at(by, &address).strangers(&[by]).kill(name).remove(name)
+    }
+
+    /// Stops querying a node, as the exporter does when no node table has it any more.
+    pub(crate) fn remove(self, name: &str) -> Self {
+        self.with(name, |node| node.process = Process::Gone)
     }
 
     /// Adds a primary without slots, known to all nodes.

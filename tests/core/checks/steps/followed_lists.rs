@@ -1,117 +1,130 @@
-//! Follows the steps and the last resort of each finding in a model of one shard. Each call of `repair` is decided in the state that
-//! the earlier steps have left, and none may be refused.
+//! Follows list after list in a model of a cluster whose servers can lose writes. The model produces replies, and reads the printed steps.
+//! It never reads the code that chooses them.
 
-mod shard;
+mod commands;
+mod person;
+mod polls;
+mod server;
+mod states;
+mod world;
 
-use proptest::prelude::*;
-use proptest::test_runner::RngSeed;
-use rce_diagnosis::advice::{Causes, MarkedStep, find_last_resort, find_marked_steps};
-use rce_diagnosis::operations::arguments::Operation;
+use std::collections::BTreeMap;
+use std::fmt::Write as _;
 
-use crate::common::scenario::first_operation::{decide, is_choice_of_copy};
-use shard::{EVENTS, Event, Shard, State};
+use rce_cluster::model::persistence::Persistence;
 
-/// The states of the nodes in the shard, and those of a primary in another shard.
-const STATES: [State; 5] = [State::Works, State::Stopped, State::Silent, State::CutOff, State::JustReturned];
-const OTHER_STATES: [State; 4] = [State::Works, State::Works, State::Stopped, State::Silent];
+use person::Person;
+use server::NAMES;
+use states::{Event, Fault, Files, Scene, State, list_states};
 
-/// Follows a list of steps, and returns its first refusal. Adds the number of calls that it has decided to `decided_calls`.
-fn follow(steps: &[MarkedStep], mut shard: Shard, decided_calls: &mut usize) -> Option<String> {
-    // The state of the shard if the hosts that a step asks about are dead.
-    let mut if_dead = shard.clone();
+/// For how many states with the same harm a failure prints the lists.
+const EXAMPLES: usize = 3;
 
-    for step in steps {
-        let is_choice = step.step.commands.iter().all(|command| command.line.is_empty());
-        if step.action.is_none() && step.calls.is_empty() && is_choice {
-            // The step leads to another list.
-            return None;
-        }
-
-        for call in step.calls.iter().flat_map(|call| call.split().unwrap()) {
-            let operation = &call.operation;
-            if matches!(operation, Operation::Restore(_) | Operation::Set(_) | Operation::Meet(_)) {
-                continue;
-            }
-
-            let state = match operation {
-                Operation::Promote(call) if is_choice_of_copy(step) => shard.with_started_node(&call.node),
-                Operation::Promote(_) if is_choice => if_dead.clone(),
-                _ => shard.clone(),
-            };
-
-            *decided_calls += 1;
-            if let Err(reason) = decide(operation, &state.poll(false).view) {
-                return Some(format!("{}: {reason}", step.step.text));
-            }
-
-            if !is_choice {
-                shard.run(operation);
-                if_dead.run(operation);
-            }
-        }
-
-        shard.act(step);
-        if step.name_action() != Some("resume") {
-            if_dead.act(step);
-        }
-    }
-    None
-}
-
-/// What has happened when all lists of a shard were followed.
-struct Outcome {
-    refusals: Vec<String>,
-    decided_calls: usize,
-}
-
-fn follow_all_lists(shard: &Shard, has_history: bool) -> Outcome {
-    let result = shard.poll(has_history);
-    let causes = Causes::new(&result.check_results, &result.view);
-
-    let mut refusals = Vec::new();
-    let mut decided_calls = 0;
-    for check_result in &result.check_results {
-        for finding in check_result.state.findings() {
-            if causes.find_replacement(check_result, finding).is_some() {
-                continue;
-            }
-
-            let name = format!("{} {}", check_result.check.code, finding.situation);
-            let steps = find_marked_steps(check_result, finding, &result.view);
-            let refusal = follow(&steps, shard.clone(), &mut decided_calls);
-            refusals.extend(refusal.map(|text| format!("{name}: {text}")));
-
-            let Some(last_resort) = find_last_resort(check_result, finding, &result.view) else { continue };
-            let refusal = follow(&last_resort.steps, shard.clone(), &mut decided_calls);
-            refusals.extend(refusal.map(|text| format!("last resort of {name}: {text}")));
-        }
+/// Follows all lists from a state, and returns the person with what went wrong.
+fn repair(state: State) -> Person {
+    let mut person = Person::new(Scene::new(state));
+    person.log.push(format!("  = {}", person.describe_servers()));
+    person.repair();
+    if person.harm.is_some() {
+        return person;
     }
 
-    Outcome { refusals, decided_calls }
+    let world = person.scene.world.clone();
+    let lost = world.list_lost_writes();
+    if !lost.is_empty() {
+        person.report("a write that only an old file has", &format!("{lost:?}"));
+    }
+
+    let unserved = world.list_unserved_ranges();
+    if !unserved.is_empty() && !person.was_asked {
+        person.report("slots without one owner", &format!("{unserved:?}"));
+    }
+
+    for server in world.servers.iter().filter(|server| server.is_connected() && unserved.is_empty()) {
+        let has_lost_save_points = server.persistence == Persistence::Snapshots && !server.has_save_points;
+        if server.has_hold || !server.needs_full_coverage || has_lost_save_points {
+            person.report("a setting that is left", NAMES[server.id]);
+        }
+    }
+    person
 }
 
-/// Keeps the property below from passing only because no list has a call.
+/// Repairs each of the states, and describes those that went wrong: their number for each kind of harm, and a few examples.
+fn describe_failures(states: &[State]) -> String {
+    let threads = std::thread::available_parallelism().unwrap().get();
+    let mut failures: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    std::thread::scope(|scope| {
+        let repair_part = |first: usize| {
+            let part = states.iter().skip(first).step_by(threads).map(|state| (state, repair(*state)));
+            Vec::from_iter(
+                part.filter_map(|(state, it)| Some((it.harm?, format!("{state:?}\n{}", it.log.join("\n"))))),
+            )
+        };
+        let parts = Vec::from_iter((0..threads).map(|first| scope.spawn(move || repair_part(first))));
+        for (harm, story) in parts.into_iter().flat_map(|part| part.join().unwrap()) {
+            failures.entry(harm).or_default().push(story);
+        }
+    });
+
+    let mut text = String::new();
+    for (harm, stories) in failures {
+        writeln!(text, "## {} of {} states have {harm}", stories.len(), states.len()).unwrap();
+        for story in stories.iter().take(EXAMPLES) {
+            writeln!(text, "{story}").unwrap();
+        }
+    }
+    text
+}
+
+#[track_caller]
+fn assert_repaired(states: &[State]) {
+    let failures = describe_failures(states);
+    assert!(failures.is_empty(), "{failures}");
+}
+
 #[test]
-fn lists_for_a_stopped_primary_have_calls_to_decide() {
-    let shard = Shard::new(Event::Nothing, [State::Stopped, State::Works, State::Works, State::Works]);
-
-    assert!(follow_all_lists(&shard, false).decided_calls > 0);
+#[ignore = "computes for a long time: make long RUN=model"]
+fn lists_repair_every_state() {
+    assert_repaired(&list_states());
 }
 
-proptest! {
-    #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::with_cases(75) })]
+#[test]
+fn lists_repair_a_sample_of_the_states() {
+    // The distance is a prime number, so the sample has each value of each dimension.
+    let sample = Vec::from_iter(list_states().into_iter().step_by(151));
 
-    #[test]
-    fn no_call_is_refused_in_the_state_that_the_earlier_steps_leave(
-        event in prop::sample::select(&EVENTS[..]),
-        [primary, first, second] in prop::array::uniform3(prop::sample::select(&STATES[..])),
-        other in prop::sample::select(&OTHER_STATES[..]),
-        has_history in any::<bool>(),
-    ) {
-        // A former primary that returns takes unassigned slots back. The model would make it a replica.
-        prop_assume!(event != Event::SuccessorLostItsSlots || primary != State::CutOff);
-        let shard = Shard::new(event, [primary, first, second, other]);
+    assert_repaired(&sample);
+}
 
-        prop_assert_eq!(follow_all_lists(&shard, has_history).refusals, [""; 0]);
-    }
+/// Each of these states needs another precaution.
+#[test]
+fn lists_repair_the_hard_states() {
+    use Event::*;
+    use Fault::*;
+    let watched = |event, faults, other, files| State { event, faults, other, files, is_watched: true };
+    let unwatched = |event, faults, other, files| State { event, faults, other, files, is_watched: false };
+
+    assert_repaired(&[
+        // A successor that its peers never heard of has own writes, or would displace its primary.
+        watched(HiddenSuccessor, [Frozen, Frozen, Works], Works, Files::None),
+        watched(HiddenSuccessor, [Stopped, Stopped, Dead], Works, Files::Aof),
+        watched(HiddenSuccessor, [Stopped, Stopped, Dead], Works, Files::None),
+        watched(SuccessorLostItsSlots, [Works, Stopped, Dead], Works, Files::Aof),
+        // The loser of a split brain waits for its first sync.
+        watched(SplitBrain, [Works, Stopped, Stopped], Stopped, Files::Aof),
+        unwatched(SplitBrain, [Works, Frozen, Dead], Works, Files::None),
+        // The winner of a split brain loses to a third claimant.
+        watched(SplitBrain, [CutOff, CutOff, Works], Works, Files::RdbOnFullDisks),
+        // The last owner of the unassigned slots would empty its replica.
+        unwatched(ChainLostItsSlots, [Stopped, Frozen, Dead], Works, Files::None),
+        // A replica has keys of slots that its shard has lost.
+        unwatched(SlotsGivenAway, [Frozen, CutOff, Works], Works, Files::RdbOnFullDisks),
+        unwatched(SomeSlotsUnassigned, [Stopped, CutOff, Stopped], Stopped, Files::Aof),
+        // A full disk is needed for a save, a return or the next write.
+        watched(SplitBrain, [Unreachable, Dead, Dead], Works, Files::RdbOnFullDisks),
+        watched(FailoverStalled, [Unreachable, Dead, Works], Works, Files::RdbOnFullDisks),
+        unwatched(HiddenSuccessor, [Unreachable, CutOff, Dead], Works, Files::RdbOnFullDisks),
+        // An old hold would keep a new replica empty.
+        watched(RestartedAndHeld, [Frozen, Dead, Dead], Works, Files::Aof),
+    ]);
 }
