@@ -6,6 +6,7 @@
 //! delete that copy are left out.
 
 mod causes;
+mod command_effects;
 mod command_lines;
 mod effects;
 pub mod host_actions;
@@ -19,7 +20,6 @@ mod step;
 mod step_list;
 mod steps;
 mod templates;
-mod topology_changes;
 mod warnings;
 
 use pulldown_cmark::{Event, Parser};

@@ -72,6 +72,17 @@ pub fn find_winner<'a>(view: &'a ClusterView, primary: &Member) -> Option<&'a Me
     others.find(|other| other.config_epoch > primary.config_epoch && !other.slots.is_disjoint(&primary.slots))
 }
 
+/// Finds the former replica that has taken over only some slots of a failed owner. That happens if the owner got the other slots just
+/// before it failed.
+pub fn find_heir<'a>(view: &'a ClusterView, owner: &Member) -> Option<&'a Member> {
+    if owner.is_up() || view.followers(owner.id).next().is_some() {
+        return None;
+    }
+
+    let mut shard = view.owners().filter(|other| other.shard == owner.shard);
+    shard.find(|other| other.is_up() && other.config_epoch > owner.config_epoch)
+}
+
 /// Whether a node replies, and claims slots that another primary claims, too.
 pub fn is_claimant(view: &ClusterView, node: &Member) -> bool {
     node.is_up() && !node.slots.is_disjoint(&view.coverage.conflicting)

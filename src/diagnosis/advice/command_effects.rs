@@ -1,13 +1,9 @@
-//! Recognises the steps that change the topology. Each running node then writes its `nodes.conf`, and exits if it cannot.
+//! Reads from a command of a template what it does to the cluster. So a plain `redis-cli` command gets its precautions without a mark.
 
-use super::placeholders::{ends_word, find_servers};
-use super::templates::StepTemplate;
-use rce_cluster::model::address::Target;
-use rce_cluster::model::cluster_view::ClusterView;
-use rce_cluster::model::finding::Finding;
+use rce_cluster::model::finding::role;
 
-/// The commands that change the topology, as the templates write them.
-const COMMANDS: [&str; 15] = [
+/// The commands that change the topology. Each running node then writes its `nodes.conf`, and exits if it cannot.
+const TOPOLOGY_CHANGES: [&str; 15] = [
     "repair assign",
     "repair close-slots",
     "repair forget",
@@ -25,23 +21,38 @@ const COMMANDS: [&str; 15] = [
     "CLUSTER RESET",
 ];
 
-pub(super) fn changes_topology(step: &StepTemplate<'_>) -> bool {
-    step.moves_slots || step.commands.iter().any(|line| COMMANDS.iter().any(|command| line.contains(command)))
+/// The commands that delete the keys of a node, each with the word that precedes this node.
+const DELETIONS: [(&str, &str); 4] = [
+    ("CLUSTER REPLICATE", "-h"),
+    ("CLUSTER RESET", "-h"),
+    ("SHUTDOWN NOSAVE", "-h"),
+    ("repair resync", "resync"),
+];
+
+/// The commands that give a primary a new replica, each with the word that precedes this primary.
+const NEW_REPLICAS: [(&str, &str); 2] = [("CLUSTER REPLICATE", "REPLICATE"), ("--as-replica", "meet")];
+
+pub(super) fn changes_topology(line: &str) -> bool {
+    TOPOLOGY_CHANGES.iter().any(|command| line.contains(command))
 }
 
-/// Lists the servers outside the cluster that the commands of a step name, and whose last save has failed.
-pub(super) fn list_failing_outsiders(
-    step: &StepTemplate<'_>,
-    roles: &Finding,
-    view: &ClusterView,
-) -> Vec<Target> {
-    let mut named = Vec::new();
-    for word in step.commands.iter().flat_map(|line| line.split(ends_word)) {
-        if let Some((role, _)) = word.split_once('_') {
-            named.extend(find_servers(role, roles));
-        }
-    }
+/// The role of the nodes whose keys a command deletes.
+pub(super) fn find_emptied_role(line: &str) -> Option<&str> {
+    find_role(line, &DELETIONS)
+}
 
-    let failing = view.non_members.iter().filter(|node| node.has_failed_to_save);
-    failing.filter(|node| named.contains(&&node.target)).map(|node| node.target.clone()).collect()
+/// The role of the primaries that must give a full sync after a command.
+pub(super) fn find_copied_role(line: &str) -> Option<&str> {
+    find_role(line, &NEW_REPLICAS)
+}
+
+/// The role of the replicas that change places with a working primary.
+pub(super) fn find_swapped_role(line: &str) -> Option<&str> {
+    find_role(line, &[("repair promote", "promote")]).filter(|_| !line.contains("--replaces"))
+}
+
+fn find_role<'a>(line: &'a str, commands: &[(&str, &str)]) -> Option<&'a str> {
+    let (_, word_before) = commands.iter().find(|(command, _)| line.contains(command))?;
+    let placeholder = line.split(' ').skip_while(|word| word != word_before).nth(1)?;
+    Some(placeholder.split_once('_').map_or(role::NODE, |(role, _)| role))
 }

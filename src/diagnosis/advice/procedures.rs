@@ -24,7 +24,7 @@ use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::finding::{Finding, role};
-use rce_cluster::shard::{Presence, Votes, find_possible_owner, find_winner};
+use rce_cluster::shard::{Presence, Votes, find_heir, find_possible_owner, find_winner};
 pub(super) use rivals::describe_ages;
 
 /// The page of the procedures in Markdown: the text for people, followed by the templates of the steps.
@@ -34,7 +34,7 @@ pub const PROCEDURES_PAGE: &str =
 /// The names of the procedures that the code refers to: it inserts them itself, or records their effect for later steps.
 pub(super) const SAVE_A_COPY: &str = "save-a-copy";
 const HOLD_BACK_SYNCS: &str = "hold-back-full-syncs";
-const ALLOW_SYNCS: &str = "allow-full-syncs";
+pub(super) const ALLOW_SYNCS: &str = "allow-full-syncs";
 pub(super) const CHANGE_SETTING: &str = "change-a-setting";
 pub(super) const REPAIR_DISK: &str = "repair-a-disk";
 pub(super) const REPLACE: &str = "replace-a-node";
@@ -50,7 +50,7 @@ pub(super) const RESTORE_KEYS: &str = "restore-keys";
 pub(super) const OUTSIDER: &str = "OUTSIDER";
 
 /// The role of a replica and its primary that change places in a handover.
-const SWAPPED: &str = "SWAPPED";
+pub(super) const SWAPPED: &str = "SWAPPED";
 
 pub(super) struct Procedure {
     /// The anchor of the procedure's heading in the page of procedures.
@@ -146,6 +146,8 @@ pub(super) struct Progress {
     given_up: BTreeSet<NodeId>,
     /// The primaries that hold back full syncs.
     pub(super) holding: BTreeSet<NodeId>,
+    /// The primaries whose hold has ended.
+    pub(super) released: BTreeSet<NodeId>,
     /// Whether a server outside of the cluster holds back full syncs.
     pub(super) has_outside_hold: bool,
     /// The nodes whose disk was repaired.
@@ -161,11 +163,12 @@ pub(super) struct Progress {
 }
 
 impl Progress {
-    /// Forgets which nodes were saved, because a person may not have followed these steps.
+    /// Forgets which nodes were saved and which holds have ended, because a person may not have followed these steps.
     pub(super) fn forget_copies(&mut self) {
         self.saved.clear();
         self.files.clear();
         self.copied.clear();
+        self.released.clear();
     }
 
     /// Records the effect of the procedure `name`, whose steps were filled in with `roles`. `ids` are the nodes of its first argument.
@@ -180,6 +183,7 @@ impl Progress {
                 self.has_outside_hold |= !placeholders::find_servers(role::HOLDING, roles).is_empty();
             }
             ALLOW_SYNCS => {
+                self.released.extend(ids);
                 for id in roles.nodes_with_role(role::RESCUED) {
                     if !self.files.contains(id) {
                         self.files.push(*id);
@@ -217,7 +221,12 @@ impl Progress {
         };
 
         let successor = view.followers(owner.id).find(|replica| self.promoted.contains(&replica.id));
-        vec![successor.or_else(|| find_winner(view, owner)).unwrap_or(owner)]
+        vec![
+            successor
+                .or_else(|| find_winner(view, owner))
+                .or_else(|| find_heir(view, owner))
+                .unwrap_or(owner),
+        ]
     }
 
     /// Whether a majority of the voting primaries reaches each other after the earlier steps.

@@ -1,30 +1,23 @@
-//! Builds the list of steps for a finding from the templates of a runbook. It expands calls of procedures, and inserts the saves and
-//! warnings that must precede a dangerous step.
+//! Builds the list of steps for a finding from the templates of a runbook, and expands their calls of procedures.
+
+mod precautions;
 
 use super::command_lines::{Command, CommandWriter, Reader};
 use super::effects::{EffectKind, StepEffect};
 use super::procedures::{
-    CHANGE_SETTING, CHOOSE_COPY, Call, FIND_MISSING_PODS, OUTSIDER, Procedure, Progress, REPAIR_DISK,
-    RESTORE_KEYS, SAVE_A_COPY, WAIT_BEFORE_REBALANCE, describe_ages, describe_stakes,
+    CHANGE_SETTING, CHOOSE_COPY, Call, Procedure, Progress, RESTORE_KEYS, describe_ages, describe_stakes,
 };
 use super::step::{ActionEffect, HostAction, MarkedStep, ShellCommand, Step};
 use super::templates::{Endangered, StepTemplate};
 use super::warnings::Warnings;
-use super::{placeholders, pods, replacements, starts, topology_changes};
+use super::{placeholders, pods, replacements, starts};
 use crate::checks::Check;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::finding::{Finding, role};
 use rce_cluster::model::service::ServiceFacts;
-use rce_cluster::shard::{Presence, find_root};
-
-/// The role of the nodes that a step on a host brings back or may start.
-const RETURNING: &str = "RETURNING";
 
 /// A role that is never assigned, for an argument without nodes.
 const NONE: &str = "NONE";
-
-/// The reason for saving a node with the role [`role::UNSAVED`].
-const MAY_HAVE_LAST_COPY: &str = "Some keys may exist only there, and a later step can delete them.";
 
 /// The command that manual work on a host is treated as. If a service refuses `SHUTDOWN`, its users cannot log in to the hosts either, so
 /// the step is replaced like any refused command.
@@ -120,7 +113,13 @@ impl<'a> StepList<'a> {
     fn add(&mut self, template: &StepTemplate<'static>, roles: &Finding, reason: &str) {
         let is_skipped = (self.skips_settings && template.calls(CHANGE_SETTING))
             || (template.is_for_pods && !self.view.has_pods());
-        if self.has_ended || is_skipped || placeholders::lacks_a_node(template.text, roles) {
+        if self.has_ended || is_skipped {
+            return;
+        }
+
+        let remaining = self.withhold_starts(template, roles);
+        let roles = remaining.as_ref().unwrap_or(roles);
+        if placeholders::lacks_a_node(template.text, roles) {
             return;
         }
 
@@ -141,6 +140,7 @@ impl<'a> StepList<'a> {
             self.first_dangerous.get_or_insert(self.operation);
         }
         self.save_first(template, &endangered);
+        self.repair_disks_first(template, roles);
 
         let first = self.steps.len();
         self.call(call.name, &call.arguments, roles, &text);
@@ -248,19 +248,10 @@ impl<'a> StepList<'a> {
             marked.step.commands.retain(|command| command.line.is_empty());
         }
 
-        for text in self.warnings.take_due(template, roles, &self.progress, self.view) {
-            self.steps.push(MarkedStep::new(Step { text, commands: Vec::new() }, self.operation));
-        }
-        if template.moves_slots {
-            self.call(WAIT_BEFORE_REBALANCE, &[], roles, "");
-        }
-        self.save_first(template, &endangered);
-        if topology_changes::changes_topology(template) {
-            self.repair_disks_first(template, roles);
-        }
+        self.add_precautions(template, roles, &endangered);
 
         marked.must_succeed = template.must_succeed;
-        marked.action = template.action.map(|name| self.prepare_action(name, template, roles));
+        marked.action = template.action.map(|name| self.record_action(name, template, roles));
         if template.reconnects_nodes
             && let Some(action) = &marked.action
         {
@@ -275,14 +266,6 @@ impl<'a> StepList<'a> {
 
         self.has_ended = template.ends_list;
         self.steps.push(marked);
-    }
-
-    /// Adds the steps that repair the failing disks of the running servers, which would exit when a step changes the topology.
-    fn repair_disks_first(&mut self, template: &StepTemplate<'_>, roles: &Finding) {
-        let members = self.view.members.iter().filter(|node| node.has_failed_to_save());
-        let outsiders = topology_changes::list_failing_outsiders(template, roles, self.view);
-        let failing = Finding::default().with_nodes(role::FAILING, members).with_servers(OUTSIDER, outsiders);
-        self.call(REPAIR_DISK, &[role::FAILING, OUTSIDER], &failing, "");
     }
 
     /// Writes the commands of a step. For a manual step, it adds an entry whose comment names the host. Returns `None` if the template has
@@ -313,24 +296,16 @@ impl<'a> StepList<'a> {
         Some(commands)
     }
 
-    /// Returns the manual action of a step with its nodes, and records its effect. The nodes are those that the step names as its hosts, or
-    /// else in its text. Before a node is brought back, steps for failing disks are inserted, because a node with a full disk exits when
-    /// the topology changes.
-    fn prepare_action(&mut self, name: &'static str, step: &StepTemplate<'_>, roles: &Finding) -> HostAction {
-        let mut nodes = placeholders::find_named_nodes(step.host.unwrap_or_default(), roles, self.view);
-        if nodes.is_empty() {
-            nodes = placeholders::find_named_nodes(step.text, roles, self.view);
-        }
+    /// The nodes on whose hosts a step is done: those that it names as its hosts, or else in its text.
+    fn find_acted_nodes(&self, step: &StepTemplate<'_>, roles: &Finding) -> Vec<&'a Member> {
+        let nodes = placeholders::find_named_nodes(step.host.unwrap_or_default(), roles, self.view);
+        if nodes.is_empty() { placeholders::find_named_nodes(step.text, roles, self.view) } else { nodes }
+    }
 
+    /// Returns the manual action of a step with its nodes, and records its effect.
+    fn record_action(&mut self, name: &'static str, step: &StepTemplate<'_>, roles: &Finding) -> HostAction {
+        let nodes = self.find_acted_nodes(step, roles);
         let effect = ActionEffect::from_name(name);
-        if matches!(effect, ActionEffect::BringsBack | ActionEffect::MayStart) {
-            let returning = Finding::default().with_nodes(RETURNING, nodes.iter().copied());
-            self.call(REPAIR_DISK, &[RETURNING], &returning, "");
-            if effect == ActionEffect::BringsBack && self.view.has_pods() {
-                self.call(FIND_MISSING_PODS, &[RETURNING], &returning, "");
-            }
-        }
-
         if effect == ActionEffect::BringsBack {
             self.progress.returned.extend(nodes.iter().map(|node| node.id));
         }
@@ -348,84 +323,6 @@ impl<'a> StepList<'a> {
             );
         }
         HostAction { name, nodes: labels }
-    }
-
-    /// Lists the nodes whose keys a step can delete. A step that reconnects nodes endangers the shard of the finding, because a reconnected
-    /// node may get a full sync.
-    fn find_endangered(&self, template: &StepTemplate<'_>, roles: &Finding) -> Vec<&'a Member> {
-        let view = self.view;
-        let shards = match template.endangers {
-            Endangered::Nothing if !template.reconnects_nodes => return Vec::new(),
-            Endangered::Nodes(role) => return placeholders::find_nodes(role, roles, view),
-            Endangered::ShardsOf(role) => {
-                placeholders::find_nodes(role, roles, view).iter().map(|node| &*node.shard).collect()
-            }
-            Endangered::Nothing | Endangered::OwnShard => Vec::from_iter(self.finding.subject.shard_in(view)),
-        };
-
-        // The replica of a replica can have another shard name, but it copies the same primary.
-        let is_in_shard = |node: &Member| shards.contains(&&*node.shard);
-        view.members
-            .iter()
-            .filter(|node| is_in_shard(node) || find_root(view, node).is_some_and(is_in_shard))
-            .collect()
-    }
-
-    /// Adds the steps that save those of the endangered nodes whose keys may exist nowhere else.
-    fn save_first(&mut self, template: &StepTemplate<'_>, endangered: &[&'a Member]) {
-        let unsaved = self.finding.nodes_with_role(role::UNSAVED);
-        let is_named = matches!(template.endangers, Endangered::Nodes(_));
-        let mut nodes = endangered.to_vec();
-        // Decides which nodes that do not reply need a save, if the step is for a whole shard. A slot owner needs one only if it has missed
-        // a deletion, or if the step starts it: it can then overwrite a file that it has not loaded. Other nodes need one unless the step
-        // only reconnects nodes.
-        let behind = self.finding.nodes_with_role(role::MISSED_DELETION);
-        nodes.retain(|node| {
-            if is_named || node.is_up() {
-                return true;
-            }
-            if node.owns_slots() {
-                return behind.contains(&node.id) || template.action == Some("start");
-            }
-            !template.reconnects_nodes
-        });
-
-        nodes.retain(|node| unsaved.contains(&node.id) && !self.progress.saved.contains(&node.id));
-        nodes.retain(|node| !self.progress.returned.contains(&node.id));
-        nodes.retain(|node| !self.keeps_keys_on_return(template, node));
-        if nodes.is_empty() {
-            return;
-        }
-
-        let roles = Finding::default().with_nodes(role::UNSAVED, nodes);
-        self.call(SAVE_A_COPY, &[role::UNSAVED], &roles, MAY_HAVE_LAST_COPY);
-    }
-
-    /// Whether a step brings `node` back without a risk to its keys, because its primary holds back full syncs or stays down. A hold is not
-    /// enough for a stopped node, which can replicate another primary, or delete keys when it loads its files.
-    fn keeps_keys_on_return(&self, template: &StepTemplate<'_>, node: &'a Member) -> bool {
-        if template.action.map(ActionEffect::from_name) != Some(ActionEffect::BringsBack) {
-            return false;
-        }
-        if self.finding.nodes_with_role(role::MISSED_DELETION).contains(&node.id) {
-            return false;
-        }
-
-        let primaries = self.progress.find_next_primaries(node, self.view);
-        if primaries.is_empty() {
-            return false;
-        }
-
-        primaries.iter().all(|primary| {
-            let stays_down = matches!(template.endangers, Endangered::Nodes(_))
-                && !node.owns_slots()
-                && !self.progress.is_running(primary, self.view)
-                && self.view.find_presence(primary) == Presence::Stopped;
-            // A replica also copies another server that has the address of its primary.
-            let has_no_other_source = primary.has_its_address() || self.progress.has_outside_hold;
-            let is_held = self.progress.holding.contains(&primary.id) && !self.view.is_stopped(node);
-            is_held || (stays_down && has_no_other_source)
-        })
     }
 
     /// Appends the step in which a person decides whether to restore the saved copies, unless an earlier step has offered that.

@@ -2,6 +2,8 @@
 //!
 //! docs/development/steps.md describes their language: situations, placeholders, marks and the last resort.
 
+use super::command_effects;
+
 /// Begins the paragraph before the steps of a last resort.
 const LAST_RESORT: &str = "**Last resort:** ";
 
@@ -27,6 +29,13 @@ pub(super) struct StepTemplate<'a> {
     pub(super) commands: Vec<&'a str>,
     pub(super) endangers: Endangered<'a>,
     pub(super) reconnects_nodes: bool,
+    /// The role of the nodes that write to their disks in this step, or that the person may start.
+    pub(super) writing: Option<&'a str>,
+    pub(super) changes_topology: bool,
+    /// The role of the primaries that must give a full sync.
+    pub(super) copied: Option<&'a str>,
+    /// The role of the replicas that change places with their primaries.
+    pub(super) swapped: Option<&'a str>,
     pub(super) action: Option<&'a str>,
     pub(super) must_succeed: bool,
     pub(super) sends: Option<&'a str>,
@@ -76,6 +85,17 @@ impl<'a> StepTemplate<'a> {
         self.call.as_ref().is_some_and(|call| call.name == name)
     }
 
+    /// Adds a line of the console block, with what the command does to the cluster.
+    fn add_command(&mut self, line: &'a str) {
+        self.commands.push(line);
+        self.changes_topology |= command_effects::changes_topology(line);
+        self.copied = self.copied.or(command_effects::find_copied_role(line));
+        self.swapped = self.swapped.or(command_effects::find_swapped_role(line));
+        if let Some(role) = command_effects::find_emptied_role(line) {
+            self.endangers = Endangered::Nodes(role);
+        }
+    }
+
     /// Parses the line of a step without its number. An unknown mark stays a part of the text.
     fn parse(line: &'a str) -> Self {
         let mut step = Self { text: line, ..Self::default() };
@@ -89,6 +109,8 @@ impl<'a> StepTemplate<'a> {
                 step.endangers = Endangered::OwnShard;
             } else if mark == "reconnects nodes" {
                 step.reconnects_nodes = true;
+            } else if let Some(role) = mark.strip_prefix("needs the disk of ") {
+                step.writing = Some(role);
             } else if let Some(name) = mark.strip_prefix("action: ") {
                 step.action = Some(name);
             } else if mark == "must succeed" {
@@ -111,6 +133,7 @@ impl<'a> StepTemplate<'a> {
                 step.is_for_pods = true;
             } else if mark == "moves slots" {
                 step.moves_slots = true;
+                step.changes_topology = true;
             } else if mark == "ends the list" {
                 step.ends_list = true;
             } else {
@@ -164,7 +187,7 @@ pub(super) fn parse_steps<'a>(lines: impl Iterator<Item = &'a str>) -> Vec<StepT
         if let Some((_, text)) = numbered {
             steps.push(StepTemplate::parse(text));
         } else if let (Some(step), Some(command)) = (steps.last_mut(), line.strip_prefix("   $ ")) {
-            step.commands.push(command);
+            step.add_command(command);
         }
     }
     steps

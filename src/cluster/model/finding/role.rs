@@ -82,6 +82,9 @@ pub const NODE: &str = "NODE";
 /// keys.
 pub const NOT_RESTORED: &str = "NOT_RESTORED";
 
+/// The role of stopped nodes that no step starts, because other nodes could then delete newer keys.
+pub const NOT_STARTED: &str = "NOT_STARTED";
+
 /// The role of a fragmented node on which active defragmentation is turned off.
 pub const OFF: &str = "OFF";
 

@@ -52,13 +52,14 @@ pub(super) fn save_copy(call: &Call<'_>) -> Finding {
         .with_nodes(role::EMPTIED, emptied)
 }
 
-/// Whether a running node may have keys that clients cannot read, so that `repair save` would refuse a file. A replica serves only the keys in
-/// the slots of its primary, and a primary serves no keys in slots without an owner.
+/// Whether a running node may have keys that clients cannot read, so that `repair save` would refuse a file. No node serves keys in
+/// slots without an owner, and a replica serves only those in the slots of its primary.
 fn may_withhold_keys(node: &Member, view: &ClusterView) -> bool {
-    if node.is_primary()
-        && let Some(reply) = node.cluster_nodes()
-    {
-        return SlotSet::union_of(reply.table.rows.iter().map(|row| &row.slots)) != SlotSet::all();
+    if let Some(reply) = node.cluster_nodes() {
+        let lacks_owners = SlotSet::union_of(reply.table.rows.iter().map(|row| &row.slots)) != SlotSet::all();
+        if lacks_owners || node.is_primary() {
+            return lacks_owners;
+        }
     }
 
     let primary = node.own_row().and_then(|row| row.primary);

@@ -72,6 +72,13 @@ pub(super) fn replace(call: &Call<'_>) -> Finding {
         holding.extend(call.progress.holding.iter().filter_map(|id| view.member(*id)));
     }
 
+    // A hold from an earlier list would keep the new replica empty.
+    for &primary in primaries.iter().filter(|it| it.has_hold() && !call.progress.holding.contains(&it.id)) {
+        if primary.replies_at().is_some_and(|target| list_endangered_replicas(view, target).is_empty()) {
+            holding.push(primary);
+        }
+    }
+
     let primaries = primaries.into_iter().sorted_by_key(|it| &it.label).dedup_by(|a, b| a.id == b.id);
     call.name_nodes(role::GONE)
         .with_nodes(role::HOLDING, holding)

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Call, SWAPPED};
+use super::Call;
 use crate::operations::topology::assign::{list_replicas_with_keys, list_stray_replicas};
 use crate::operations::topology::promote::Request;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
@@ -93,10 +93,7 @@ pub(super) fn take_over(call: &Call<'_>) -> Finding {
 
 pub(super) fn hand_over(call: &Call<'_>) -> Finding {
     let blocked = call.nodes(0).into_iter().filter(|replica| !can_elect(call.view, replica));
-    let replicas = call.nodes(0);
-    let primaries = replicas.iter().filter_map(|replica| call.view.primary_of(replica));
-    let swapped = replicas.iter().copied().chain(primaries);
-    call.name_nodes(role::REPLICA).with_nodes("BLOCKED", blocked).with_nodes(SWAPPED, swapped)
+    call.name_nodes(role::REPLICA).with_nodes("BLOCKED", blocked)
 }
 
 /// Finds the replica that is best suited to take over from `primary`, among its failover candidates.

@@ -8,7 +8,7 @@ use super::{Call, OUTSIDER, SWAPPED, pods, promotions};
 use rce_cluster::model::cluster_view::Member;
 use rce_cluster::model::finding::{Finding, role};
 use rce_cluster::shard::Presence::{Connected, CutOff, Silent, Stopped};
-use rce_cluster::shard::{find_possible_owner, find_winner};
+use rce_cluster::shard::{find_possible_owner, find_root};
 
 /// Assigns the roles for repairing a disk. The first argument has the nodes that the next step starts, reconnects or otherwise changes. The
 /// second has the servers outside the cluster that need the repair.
@@ -27,7 +27,8 @@ pub(super) fn repair_disk(call: &Call<'_>) -> Finding {
 
     let is_unchecked = |node: &&Member| call.has_role(node, role::DOUBTFUL_DISK) && !is_repaired(node);
     let mut unchecked = Vec::new();
-    if changed.iter().any(is_unchecked) {
+    // After the repair of a running node, no poll shows any more that the disks of its shard are in doubt.
+    if changed.iter().any(is_unchecked) || failing.iter().any(|node| node.is_up()) {
         unchecked.extend(view.members.iter().filter(is_unchecked));
     }
 
@@ -55,16 +56,14 @@ fn must_save(call: &Call<'_>, node: &Member) -> bool {
         return true;
     }
 
-    let primary = call.view.primary_of(node);
-    let has_keys = node.keys() != Some(0);
-    has_keys && (changes_place(call, node) || primary.is_some_and(|primary| changes_place(call, primary)))
+    node.keys() != Some(0) && !stays_in_place(call, find_root(call.view, node).unwrap_or(node))
 }
 
-/// Whether the steps reconnect a running node, or give it another role.
-fn changes_place(call: &Call<'_>, node: &Member) -> bool {
-    let is_loser = find_winner(call.view, node).is_some() && call.has_role(node, role::UNSAVED);
-    let is_swapped = call.caller.nodes_with_role(SWAPPED).contains(&node.id);
-    is_loser || is_swapped || call.view.find_presence(node) == CutOff
+/// Whether a primary serves its slots, and the steps leave it so. Until it has saved, it refuses writes, so its replicas get none.
+fn stays_in_place(call: &Call<'_>, primary: &Member) -> bool {
+    let is_swapped = call.caller.nodes_with_role(SWAPPED).contains(&primary.id);
+    let is_serving = primary.owns_slots() && call.view.find_presence(primary) == Connected;
+    is_serving && !is_swapped && !call.has_role(primary, role::UNSAVED)
 }
 
 pub(super) fn start_primary(call: &Call<'_>) -> Finding {
@@ -113,7 +112,7 @@ pub(super) fn rejoin(call: &Call<'_>) -> Finding {
 /// yields a file that is easier to restore. So the hold is skipped if the node may delete keys on its return, if nothing shows that it
 /// has keys of its own, or if it may return to a primary that does not run yet.
 fn needs_hold(call: &Call<'_>, node: &Member) -> bool {
-    if call.has_role(node, role::MISSED_SLOT_MOVE) {
+    if call.has_role(node, role::MISSED_SLOT_MOVE) || call.has_role(node, role::NOT_STARTED) {
         return false;
     }
     if !call.view.is_stopped(node) {

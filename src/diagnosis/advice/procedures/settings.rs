@@ -64,13 +64,18 @@ fn list_primaries<'a>(call: &Call<'a>) -> Vec<&'a Member> {
 /// nodes whose keys the holds protect, one for each primary.
 pub(super) fn allow_syncs(call: &Call<'_>) -> Finding {
     let mut idle = list_primaries(call);
-    let rescued = if idle.is_empty() { Vec::new() } else { call.nodes(1) };
+    let waiting = if idle.is_empty() { Vec::new() } else { call.nodes(1) };
+    let primaries = call.nodes(0);
+    let primaries = primaries.iter().chain(primaries.last().into_iter().cycle()).copied();
+    let (rescued, holding): (Vec<_>, Vec<_>) = waiting
+        .into_iter()
+        .zip(primaries)
+        .filter(|(node, _)| !call.has_role(node, role::NOT_STARTED))
+        .unzip();
     if !rescued.is_empty() {
         idle.clear();
     }
 
-    let primaries = call.nodes(0);
-    let holding = (0..rescued.len()).filter_map(|index| primaries.get(index).or(primaries.last()).copied());
     let roles = Finding::default().with_nodes(role::HOLDING, holding).with_nodes(role::RESCUED, rescued);
     match call.servers(0) {
         [] => roles.with_nodes(role::IDLE, idle),

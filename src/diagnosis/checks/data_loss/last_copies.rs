@@ -2,6 +2,8 @@
 //! since. The steps save such a node, also if the exporter has not seen enough to tell.
 
 mod copy_ages;
+pub(super) mod disks;
+pub(super) mod hidden_winners;
 mod losses;
 pub(super) mod recovery;
 pub(super) mod rivals;
@@ -10,19 +12,24 @@ mod stakes;
 use crate::checks::failover::group_candidates;
 use crate::checks::framework::cache::LastCopy;
 use crate::checks::framework::remembered::{
-    last_key_loss, last_keys, last_persistence, replicated_writes, was_failing_to_save,
+    find_last_claim, last_key_loss, last_keys, last_persistence, replicated_writes,
 };
-use crate::checks::node_states::{seconds_since_last_reply, was_seen_until_failure, with_failed_starts};
+use crate::checks::node_states::{
+    list_protected_nodes, seconds_since_any_pong, seconds_since_last_reply, was_seen_until_failure,
+    with_failed_starts,
+};
 use crate::checks::prelude::*;
+use disks::{has_failed_to_save, with_failing_disks};
+use hidden_winners::{has_hidden_winner, list_losers, would_displace_at_start};
 use losses::{
-    find_serving_node, has_missed_loss_of_slots, has_seen_evidence, judge_replica, may_have_missed_deletion,
-    may_have_missed_slot_move,
+    find_serving_node, has_missed_loss_of_slots, has_seen_evidence, judge_replica, lists_lost_slots,
+    may_have_missed_deletion, may_have_missed_slot_move,
 };
 use rce_cluster::model::finding::Placeholder;
 use rce_cluster::model::persistence::Persistence;
 use rce_cluster::shard::{
-    KeyShortage, Presence, find_key_shortage, find_winner, has_started_without_file, is_spare_copy,
-    would_take_unassigned_slots,
+    KeyShortage, Presence, find_heir, find_key_shortage, find_possible_owner, find_winner,
+    has_started_without_file, is_spare_copy, list_replicas, would_take_unassigned_slots,
 };
 use recovery::{is_started_first, is_started_later};
 
@@ -63,6 +70,8 @@ pub(in crate::checks) fn with_unsaved_nodes(context: &Context<'_>, finding: Find
         }
     }
 
+    nodes.extend(nodes.iter().flat_map(|node| list_losers(context, node)).collect_vec());
+
     // The members are in one list that is sorted by label, so their addresses in memory have the same order.
     let position = |node: &&Member| std::ptr::from_ref(*node);
     nodes.sort_by_key(position);
@@ -83,7 +92,7 @@ pub(in crate::checks) fn with_unsaved_nodes(context: &Context<'_>, finding: Find
         if emptied.contains(&node.id) {
             roles.push(role::LOST_KEYS);
         }
-        if roles.contains(&role::UNSAVED) || finding.nodes_with_role(role::UNSAVED).contains(&node.id) {
+        if roles.contains(&role::UNSAVED) || finding.nodes_with_role(role::RESCUED).contains(&node.id) {
             let (more, figures) = cache.saves.get_or_init(node.id, || judge_save(context, node));
             roles.extend(more);
             stakes.push(figures);
@@ -94,39 +103,75 @@ pub(in crate::checks) fn with_unsaved_nodes(context: &Context<'_>, finding: Find
     }
 
     let finding = with_failed_starts(context, finding, &nodes);
+    let finding = with_failing_disks(context, finding, &nodes);
     let finding = if stakes.is_empty() { finding } else { finding.with_words(role::STAKES, stakes) };
     holders.into_iter().fold(finding, |finding, (role, nodes)| finding.with_nodes(role, nodes))
 }
 
-/// Lists the roles of a node that do not depend on the finding, such as whether its keys must be saved or its disk may be full.
+/// Lists the roles of a node that do not depend on the finding, such as whether its keys must be saved.
 fn list_roles(context: &Context<'_>, node: &Member) -> Vec<&'static str> {
-    let view = context.view;
     let mut roles = Vec::new();
-    if !node.is_up() && has_failed_to_save(context, node) {
-        roles.push(role::FAILED_SAVE);
-    } else if !node.is_up() && may_have_full_disk(context, node) {
-        roles.push(role::DOUBTFUL_DISK);
-    }
-
-    // No split brain is reported while the winner is down or its slots are unassigned, so the losing primary is recognised here.
-    let is_loser = node.is_up()
-        && node.owns_slots()
-        && (find_winner(view, node).is_some() || would_take_unassigned_slots(view, node));
-    let starts_later = is_started_later(context, node);
-    let starts_from_files = (starts_later || is_started_first(context, node))
-        && node.has_its_address()
-        && !has_no_keys_left(context, node);
-
-    if is_loser || starts_from_files || may_have_last_copy(context, node) {
+    if must_be_saved(context, node) {
         roles.push(role::UNSAVED);
     }
-    if starts_later {
+    if is_started_later(context, node) {
         roles.push(role::STARTED_LATER);
+    }
+    if would_displace_at_start(context, node) || would_empty_replica_at_start(context.view, node) {
+        roles.push(role::NOT_STARTED);
+    }
+    if node.has_hold() && list_protected_nodes(context, node).is_empty() {
+        roles.push(role::IDLE);
     }
     if has_lost_keys(context, node) {
         roles.push(role::LOST_KEYS);
     }
     roles
+}
+
+/// Whether a node is saved before any step that can delete its keys. No other code decides that.
+fn must_be_saved(context: &Context<'_>, node: &Member) -> bool {
+    let view = context.view;
+    // No split brain is reported while the winner is down or its slots are unassigned, so the losing primary is recognised here.
+    let is_loser = node.is_up()
+        && node.owns_slots()
+        && (find_winner(view, node).is_some() || would_take_unassigned_slots(view, node));
+    let loses_slots = is_loser
+        || has_hidden_winner(context, node)
+        || (node.owns_slots() && find_heir(view, node).is_some());
+    let starts_from_files = (is_started_later(context, node) || is_started_first(context, node))
+        && node.has_its_address()
+        && !has_no_keys_left(context, node);
+
+    // The peers list this node as a replica, but it has taken writes as a primary.
+    let was_hidden_primary = !node.is_primary() && find_last_claim(context, node.id).is_some();
+
+    loses_slots
+        || starts_from_files
+        || was_hidden_primary
+        || has_stray_copy(view, node)
+        || may_have_last_copy(context, node)
+}
+
+/// Whether a stopped primary may have owned the unassigned slots, and one of its replicas may have their keys in memory. The primary can
+/// come back empty, and the replica would copy it.
+fn would_empty_replica_at_start(view: &ClusterView, node: &Member) -> bool {
+    let may_have_keys = |replica: &Member| !view.is_stopped(replica) && replica.keys() != Some(0);
+    view.is_stopped(node)
+        && node.is_primary()
+        && find_possible_owner(view, node).is_some()
+        && list_replicas(view, node).any(may_have_keys)
+}
+
+/// Whether a running replica follows no owner of slots, and has keys that no owner is known to have. The node that it follows is no safe
+/// place for these keys, because that node may get the same steps.
+pub(in crate::checks) fn has_stray_copy(view: &ClusterView, replica: &Member) -> bool {
+    let has_keys = replica.keys().is_some_and(|keys| keys > 0);
+    let follows_owner = view.primary_of(replica).is_some_and(Member::owns_slots);
+    has_keys
+        && !replica.is_primary()
+        && !follows_owner
+        && !view.owners().any(|owner| owner.has_history_of(replica))
 }
 
 /// Returns the roles of a node whose keys the steps save, and a text with the figures by which a person decides whether to restore
@@ -166,38 +211,6 @@ fn has_stopped_before_aof_of_primary(context: &Context<'_>, replica: &Member) ->
     let silences =
         seconds_since_last_reply(context, replica.id).zip(seconds_since_last_reply(context, primary.id));
     silences.is_some_and(|(own, of_primary)| own - of_primary >= context.interval.as_secs_f64() + MIN_LEAD)
-}
-
-/// The replicas of a primary that cannot save. Such a replica crashes at the next write that it receives.
-pub(in crate::checks) fn find_replicas_that_cannot_save<'a>(
-    context: &Context<'a>,
-    primary: &Member,
-) -> Vec<&'a Member> {
-    context.view.followers(primary.id).filter(|replica| replica.has_failed_to_save()).collect()
-}
-
-fn has_failed_to_save(context: &Context<'_>, node: &Member) -> bool {
-    if node.is_up() { node.has_failed_to_save() } else { was_failing_to_save(context, node.id) }
-}
-
-/// Whether the disk of a missing node may be full. The nodes of a shard have the same keys, so their disks fill up together.
-///
-/// The disk is in doubt if another node of the shard cannot save. It is also in doubt if the primary has ended, and the exporter has
-/// seen no node of the shard.
-fn may_have_full_disk(context: &Context<'_>, node: &Member) -> bool {
-    let view = context.view;
-    let owner = view.primary_of(node).or_else(|| view.find_successor(node)).unwrap_or(node);
-    let shard = Vec::from_iter(view.followers(owner.id).chain([owner]));
-    let is_unseen = |node: &&Member| !node.is_up() && last_keys(context, node.id) == NeverSeen;
-    let has_ended_unseen = shard.len() > 1
-        && owner.owns_slots()
-        && owner.has_its_address()
-        && view.find_presence(owner) == Presence::Stopped
-        && shard.iter().all(is_unseen);
-
-    !view.is_pasted
-        && node.has_its_address()
-        && (has_ended_unseen || shard.iter().any(|other| has_failed_to_save(context, other)))
 }
 
 fn has_lost_keys(context: &Context<'_>, node: &Member) -> bool {
@@ -303,6 +316,11 @@ fn judge_running_node(context: &Context<'_>, node: &Member) -> LastCopy {
     if !primary.is_up() && view.is_reported_healthy(primary) && !view.find_signs(primary).is_lost {
         return LastCopy::from(!node.is_link_up());
     }
+    if !primary.is_up()
+        && (is_demoted_without_sync(context, node, primary) || lists_lost_slots(context, node))
+    {
+        return LastCopy::Unknown;
+    }
     // A silent primary keeps its keys in memory, so its replica is a last copy only if earlier polls have shown that.
     if view.find_presence(primary) == Presence::Silent {
         return has_seen_evidence(context, node).into();
@@ -317,6 +335,14 @@ fn judge_running_node(context: &Context<'_>, node: &Member) -> LastCopy {
     // A stopped primary gets all its keys back if it loads an AOF.
     let has_aof = persistence_at_failure(context, primary) == Some(Persistence::EveryWrite);
     LastCopy::from(!has_aof || has_seen_evidence(context, node))
+}
+
+/// Whether a replica has run since before its primary failed, and has never had its link. It was then a primary, and may have own writes.
+fn is_demoted_without_sync(context: &Context<'_>, replica: &Member, primary: &Member) -> bool {
+    let uptime = replica.snapshot_with_info().and_then(NodeSnapshot::uptime_seconds);
+    let silence = seconds_since_any_pong(context, primary.id);
+    replica.link().is_some_and(|link| link.has_never_been_up)
+        && uptime.zip(silence).is_some_and(|(uptime, silence)| uptime as f64 > silence)
 }
 
 fn has_orphaned_keys(context: &Context<'_>, node: &Member) -> bool {

@@ -10,7 +10,7 @@
 
 mod long_save;
 
-use super::last_copies::find_replicas_that_cannot_save;
+use super::last_copies::disks::find_replicas_that_cannot_save;
 use crate::checks::framework::remembered::{failed_save, observed_seconds};
 use crate::checks::prelude::*;
 use long_save::LongSave;

@@ -141,11 +141,6 @@ fn add_steps(
     server: Option<&Target>,
     wanted: usize,
 ) -> Finding {
-    // A new replica gets no keys during a hold, so the steps end a hold that protects no node.
-    let protected = list_protected_nodes(context, primary);
-    let has_idle_hold = primary.has_hold() && protected.is_empty();
-    let finding = finding.with_nodes(role::IDLE, has_idle_hold.then_some(primary));
-
     if let Some(server @ Target::Tcp(_)) = server {
         return finding.with_servers("SERVER", vec![server.clone()]).in_situation(SERVER_IN_NO_CLUSTER);
     }
@@ -166,6 +161,7 @@ fn add_steps(
 
     // A failed primary that this one replaced counts as a stopped replica, although it follows nobody until it returns. So does a
     // failed primary for which this one may hold back full syncs.
+    let protected = list_protected_nodes(context, primary);
     let replaced = context.view.members.iter().filter(|member| {
         let is_missing = member.is_failed && !context.history.topology.removed.contains(&member.id);
         let is_replaced = context.view.find_successor(member).is_some_and(|it| it.id == primary.id);

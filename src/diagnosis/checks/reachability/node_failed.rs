@@ -7,8 +7,8 @@
 
 use super::bus_links::describe_bus_difference;
 use super::flagged_by::find_flagging_peers;
-use crate::checks::data_loss::{find_primary_with_loss, needs_protection};
-use crate::checks::framework::remembered::{find_last_claim, last_keys};
+use crate::checks::data_loss::{find_primary_with_loss, list_losers, needs_protection};
+use crate::checks::framework::remembered::last_keys;
 use crate::checks::impact::{are_clients_served, is_serving_clients};
 use crate::checks::node_states::{describe_last_work, is_blocked_by_its_work};
 use crate::checks::prelude::*;
@@ -135,16 +135,6 @@ fn build_finding(context: &Context<'_>, member: &Member) -> Finding {
         .with_optional_evidence("error", member.query_error().map(ToString::to_string))
 }
 
-/// The primaries that lose slots when a node returns, because it has claimed them with a higher epoch while it was cut off.
-fn list_losers<'a>(context: &Context<'a>, node: &Member) -> Vec<&'a Member> {
-    let Some(claim) = find_last_claim(context, node.id) else { return Vec::new() };
-    if !node.has_its_address() {
-        return Vec::new();
-    }
-
-    context.view.owners().filter(|owner| claim.wins_against(owner)).collect()
-}
-
 /// Selects the steps for a failed node that would take the slots of other primaries. If it has stopped, it is replaced, because it may
 /// come back empty. If it may still run, these primaries are saved before it returns.
 fn with_losers(view: &ClusterView, finding: Finding, winner: &Member, losers: &[&Member]) -> Finding {
@@ -154,8 +144,7 @@ fn with_losers(view: &ClusterView, finding: Finding, winner: &Member, losers: &[
         .with_details(format!("In its last reply, it claimed the slots of {names} with a higher epoch."))
         .with_nodes(role::JOINING, [])
         .with_nodes(role_of_winner, [winner])
-        .with_nodes(role::LOSER, losers.iter().copied())
-        .with_nodes(role::UNSAVED, losers.iter().copied());
+        .with_nodes(role::LOSER, losers.iter().copied());
 
     // While no loser replies, the steps for that outage come first.
     if losers.iter().any(|loser| loser.is_up()) { finding.guarding_last_copy() } else { finding }

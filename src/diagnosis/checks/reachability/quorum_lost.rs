@@ -9,7 +9,6 @@
 use super::bus_links::find_unannounced_bus_port;
 use crate::checks::addresses::find_outdated_addresses;
 use crate::checks::data_loss::{Recovery, choose_recovery, with_rivals};
-use crate::checks::failover::group_candidates;
 use crate::checks::impact::{describe_dead_shards, describe_refusing_primaries};
 use crate::checks::prelude::*;
 use rce_cluster::shard::{Presence, Votes, find_root};
@@ -153,12 +152,10 @@ fn add_recovery(context: &Context<'_>, finding: Finding, down: &[&Member]) -> Fi
     }
 
     let replaced = to_promote.iter().filter_map(|replica| find_root(context.view, replica));
-    let indirect = to_start.iter().flat_map(|primary| group_candidates(context, primary).indirect);
     with_rivals(context, finding, down)
         .with_nodes(role::POSTPONED, postponed)
         .with_nodes(DOWN, down.iter().copied())
         .with_nodes("UNRESPONSIVE", silent)
-        .with_nodes(role::UNSAVED, indirect)
         .with_nodes("MISSING", to_start)
         .with_nodes("REPLACED", replaced.filter(|primary| primary.has_its_address()))
         .with_nodes(role::REPLICA, to_promote)

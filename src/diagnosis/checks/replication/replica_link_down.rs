@@ -170,10 +170,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
                 || primary.has_keys_of(node.member)
                 || is_spare_copy(context.view, node.member);
             let rescued = (!is_copy || may_have_last_copy(context, node.member)).then_some(node.member);
-            finding
-                .in_situation("primary_holds_back_syncs")
-                .with_nodes(role::RESCUED, rescued)
-                .with_nodes(role::UNSAVED, rescued)
+            finding.in_situation("primary_holds_back_syncs").with_nodes(role::RESCUED, rescued)
         }
         Some(primary) if calls_old_address(context.view, node.member, primary) => {
             finding.in_situation("primary_has_another_address")

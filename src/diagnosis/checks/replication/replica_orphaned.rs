@@ -7,8 +7,8 @@
 //! that do not reply are reported by `node_failed` and `node_unreachable`. During a failover, the other replicas follow the
 //! dead primary until they learn of the new one, which takes seconds.
 
+use crate::checks::data_loss::has_stray_copy;
 use crate::checks::prelude::*;
-use rce_cluster::shard::is_spare_copy;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "replica_orphaned",
@@ -42,7 +42,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     let headline = format!("Orphaned replica {node} has no working primary in the cluster.");
     let details = format!("It follows {}, which {fate}.", primary.as_deref().unwrap_or("no primary"));
     let new_primary = find_new_primary(context, node.member);
-    let has_other_keys = may_have_other_keys(context.view, node.member, new_primary);
+    let has_other_keys = has_stray_copy(context.view, node.member);
     let situation = match &slots {
         Some(slots) if !slots.is_empty() => "primary_still_owns_slots",
         _ if has_other_keys && !context.view.coverage.unassigned.is_empty() => "slots_have_no_owner",
@@ -59,18 +59,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         .with_optional_evidence("link_down_for", down.map(|down| Seconds(down as f64)))
         .in_situation(situation)
         .with_nodes(role::PRIMARY, new_primary);
-    if has_other_keys {
-        return finding.with_nodes(role::UNSAVED, [node.member]).into();
-    }
     finding.into()
-}
-
-/// Whether a replica may have keys that its new primary lacks. A node that it follows now is no safe place for them, because that node
-/// may get the same step.
-fn may_have_other_keys(view: &ClusterView, replica: &Member, new_primary: Option<&Member>) -> bool {
-    let is_copy =
-        new_primary.is_some_and(|primary| primary.has_history_of(replica)) || is_spare_copy(view, replica);
-    replica.keys() != Some(0) && !is_copy
 }
 
 /// The owner of slots that an orphaned replica should follow: the end of the chain of replicas that it follows, else an owner

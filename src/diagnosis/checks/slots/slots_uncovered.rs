@@ -27,7 +27,9 @@ use rce_cluster::model::errors::ErrorCause;
 use rce_cluster::model::event_log::restart::RestartSign;
 use rce_cluster::model::formats::{capitalize, format_percent};
 use rce_cluster::model::impact::Effect;
-use rce_cluster::shard::{describe_outdated_epoch, failover_candidates, find_winner, is_dead_shard};
+use rce_cluster::shard::{
+    describe_outdated_epoch, failover_candidates, find_heir, find_winner, is_dead_shard,
+};
 
 pub static CHECK: Check = check! {
     code: "slots_uncovered",
@@ -301,7 +303,7 @@ fn describe_owner(context: &Context<'_>, reason: &str, owner: &Member) -> (&'sta
 
 /// A sentence about why no replica serves the slots of an owner that is in this state.
 fn describe_replicas(context: &Context<'_>, owner: &Member, state: &str) -> String {
-    if let Some(heir) = remedy::find_heir(context.view, owner) {
+    if let Some(heir) = find_heir(context.view, owner) {
         return format!("{heir}, its former replica, has taken over only its other slots.");
     }
     if let Some(winner) = find_winner(context.view, owner).filter(|it| owner.is_up() && !it.is_up()) {

@@ -12,7 +12,7 @@ use crate::checks::impact::{Claimants, measure_impact};
 use crate::checks::membership::find_duplicates;
 use crate::checks::prelude::*;
 use rce_cluster::model::impact::Effect;
-use rce_cluster::shard::{KeyShortage, Votes, find_key_shortage};
+use rce_cluster::shard::{KeyShortage, Votes, find_key_shortage, find_winner};
 
 pub static CHECK: Check = check! {
     code: "split_brain",
@@ -111,12 +111,14 @@ fn build_finding(context: &Context<'_>, pair: (&Member, &Member), slots: &SlotSe
     // With equal epochs, the ids decide which claimant takes a higher epoch, so both are endangered.
     let endangered: &[&Member] =
         if winner.config_epoch == loser.config_epoch { &[loser, winner] } else { &[loser] };
+    // Among three claimants, the winner of this pair can lose, too.
+    let last_winner = find_winner(context.view, winner).unwrap_or(winner);
     let has_unassigned_slots = !context.view.coverage.unassigned.is_empty();
 
     finding
         .in_situation(if is_empty { "losing_side_has_no_keys" } else { "losing_side_has_keys" })
         .with_nodes(role::LOSER, [loser])
-        .with_nodes(role::HOLDING, is_demoted.then_some(winner))
+        .with_nodes(role::HOLDING, is_demoted.then_some(last_winner))
         .with_nodes(role::ENDANGERED, endangered.iter().copied())
         .with_nodes(role::DEMOTED, is_demoted.then_some(loser))
         .with_nodes("UNREADABLE", (is_demoted && has_unassigned_slots).then_some(loser))

@@ -91,13 +91,13 @@ pub(super) fn may_have_missed_slot_move(context: &Context<'_>, node: &Member) ->
 }
 
 /// Whether the node table of a cut-off replica lists slots for its primary that this primary has since lost without any migration.
-fn lists_lost_slots(context: &Context<'_>, replica: &Member) -> bool {
-    let Some(primary) = context.view.primary_of(replica).filter(|primary| primary.is_up()) else {
-        return false;
-    };
-    // After a failover, the replica's primary follows the node that now has its slots.
-    let owner = find_root(context.view, replica).unwrap_or(primary);
-    owner.count_calls(&MIGRATING_COMMANDS) == 0
+pub(super) fn lists_lost_slots(context: &Context<'_>, replica: &Member) -> bool {
+    let Some(primary) = context.view.primary_of(replica) else { return false };
+    // After a failover, the replica's primary follows the node that now has its slots, or is still down.
+    let root = find_root(context.view, replica).unwrap_or(primary);
+    let owner = context.view.find_successor(root).unwrap_or(root);
+    (owner.is_up() || owner.owns_slots())
+        && owner.count_calls(&MIGRATING_COMMANDS) == 0
         && replica.row_of(primary.id).is_some_and(|row| !row.slots.difference(&owner.slots).is_empty())
 }
 

@@ -5,6 +5,7 @@
 //! had lost its link. Where the polls do not show which copy is newer, the module `rivals` leaves the choice to a person.
 
 use super::copy_ages::{has_only_its_files, is_file_newer, measure_least_age};
+use super::hidden_winners::would_displace_at_start;
 use super::{has_no_keys_left, persistence_at_failure, was_empty_at_failure};
 use crate::checks::failover::{group_candidates, has_missed_writes};
 use crate::checks::framework::remembered::{last_keys, replicated_writes};
@@ -134,11 +135,12 @@ pub(super) fn is_started_first(context: &Context<'_>, node: &Member) -> bool {
 pub(in crate::checks) fn is_started_later(context: &Context<'_>, node: &Member) -> bool {
     context.view.is_stopped(node)
         && node.has_its_address()
+        && !would_displace_at_start(context, node)
         && context.view.primary_of(node).is_some_and(|primary| is_started_first(context, primary))
 }
 
 fn may_return_with_keys(context: &Context<'_>, replica: &Member) -> bool {
-    if replica.has_foreign_keys() {
+    if replica.has_foreign_keys() || would_displace_at_start(context, replica) {
         return false;
     }
     replica.is_loading() || (replica.keys().is_none() && !has_no_keys_left(context, replica))

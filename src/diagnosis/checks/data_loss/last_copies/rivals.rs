@@ -6,6 +6,7 @@
 use super::copy_ages::{
     describe_file, describe_keys, has_only_its_files, is_file_newer, measure_least_age, seconds_since_save,
 };
+use super::hidden_winners::would_displace_at_start;
 use super::recovery::{Recovery, choose_recovery, find_persistence, list_outdated_replicas};
 use super::{has_no_keys_left, was_empty_at_failure};
 use crate::checks::framework::remembered::has_lacked_keys;
@@ -78,7 +79,9 @@ fn find_replica_with_files<'a>(context: &Context<'a>, primary: &Member) -> Optio
     let mut replicas = replicas_of(context.view, primary).collect_vec();
     replicas.retain(|replica| has_only_its_files(context.view, replica) && replica.has_its_address());
     replicas.retain(|replica| !replica.is_loading() && may_have_files_with_keys(context, replica));
-    replicas.retain(|replica| !is_file_newer(context, primary, replica));
+    replicas.retain(|replica| {
+        !is_file_newer(context, primary, replica) && !would_displace_at_start(context, replica)
+    });
 
     replicas.into_iter().min_by_key(|replica| measure_least_age(context, replica).map(|age| age as u64))
 }

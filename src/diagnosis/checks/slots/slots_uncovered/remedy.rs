@@ -10,7 +10,7 @@ use crate::checks::data_loss::{
 use crate::checks::failover::Candidates;
 use crate::checks::prelude::*;
 use rce_cluster::model::persistence::Persistence;
-use rce_cluster::shard::{Presence, describe_outdated_epoch, failover_candidates};
+use rce_cluster::shard::{Presence, describe_outdated_epoch, failover_candidates, find_heir};
 
 /// Adds the situation and its nodes to the finding about the slots of an owner that does not serve them.
 pub(super) fn add_remedy(
@@ -53,7 +53,6 @@ pub(super) fn add_remedy(
         return finding
             .with_evidence("promoted_replica", &heir.label)
             .with_nodes("HEIR", [heir])
-            .with_nodes(role::UNSAVED, [owner])
             .with_word("SLOTS", owner.slots.difference(&heir.slots).to_argument())
             .in_situation("slots_were_left_behind");
     }
@@ -77,17 +76,6 @@ pub(super) fn add_remedy(
         Recovery::Start => finding.in_situation(situation::OWNER_HAS_THE_KEYS),
     };
     full_coverage::turn_off(context, finding).guarding_last_copy()
-}
-
-/// Finds the former replica that has taken over only some slots of a failed owner. That happens if the owner got the other slots just
-/// before it failed.
-pub(super) fn find_heir<'a>(view: &'a ClusterView, owner: &Member) -> Option<&'a Member> {
-    if owner.is_up() || view.followers(owner.id).next().is_some() {
-        return None;
-    }
-
-    let mut shard = view.owners().filter(|other| other.shard == owner.shard);
-    shard.find(|other| other.is_up() && other.config_epoch > owner.config_epoch)
 }
 
 fn add_promotion(

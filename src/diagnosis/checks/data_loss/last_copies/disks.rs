@@ -1,0 +1,65 @@
+//! Which nodes that do not reply have a failing disk, or may have one. The steps repair such a disk before the node returns.
+
+use crate::checks::framework::remembered::{last_keys, was_failing_to_save};
+use crate::checks::prelude::*;
+use rce_cluster::shard::Presence;
+
+/// The replicas of a primary that cannot save. Such a replica crashes at the next write that it receives.
+pub(in crate::checks) fn find_replicas_that_cannot_save<'a>(
+    context: &Context<'a>,
+    primary: &Member,
+) -> Vec<&'a Member> {
+    context.view.followers(primary.id).filter(|replica| replica.has_failed_to_save()).collect()
+}
+
+pub(super) fn has_failed_to_save(context: &Context<'_>, node: &Member) -> bool {
+    if node.is_up() { node.has_failed_to_save() } else { was_failing_to_save(context, node.id) }
+}
+
+/// Gives the roles [`role::FAILED_SAVE`] and [`role::DOUBTFUL_DISK`] to a finding that names the nodes `named`. A step can bring back
+/// other nodes than those, so these roles are for the whole cluster.
+pub(super) fn with_failing_disks(context: &Context<'_>, finding: Finding, named: &[&Member]) -> Finding {
+    let view = context.view;
+    let (failed, doubtful) = context.cache.failing_disks.get_or_init(|| list_failing_disks(context));
+    let unseen =
+        named.iter().filter(|node| is_in_shard_that_ended_unseen(context, node)).map(|node| &node.id);
+
+    let mut finding = finding;
+    for (role, ids) in [
+        (role::FAILED_SAVE, failed.iter().collect_vec()),
+        (role::DOUBTFUL_DISK, doubtful.iter().chain(unseen).collect()),
+    ] {
+        if !ids.is_empty() {
+            finding = finding.with_nodes(role, ids.into_iter().filter_map(|id| view.member(*id)));
+        }
+    }
+    finding
+}
+
+/// Lists the missing nodes whose last save has failed, and then the other missing nodes if any save has failed. The disks of a shard fill
+/// up together, and the shard of a missing node is not always known.
+fn list_failing_disks(context: &Context<'_>) -> (Vec<NodeId>, Vec<NodeId>) {
+    let members = &context.view.members;
+    if !members.iter().any(|node| has_failed_to_save(context, node)) {
+        return (Vec::new(), Vec::new());
+    }
+
+    let missing = members.iter().filter(|node| !node.is_up() && node.has_its_address());
+    missing.map(|node| node.id).partition(|id| was_failing_to_save(context, *id))
+}
+
+/// Whether the primary of a node has ended, and the exporter has seen no node of its shard. Full disks can be the cause.
+fn is_in_shard_that_ended_unseen(context: &Context<'_>, node: &Member) -> bool {
+    let view = context.view;
+    if view.is_pasted || node.is_up() || !node.has_its_address() {
+        return false;
+    }
+
+    let owner = view.primary_of(node).or_else(|| view.find_successor(node)).unwrap_or(node);
+    let shard = Vec::from_iter(view.followers(owner.id).chain([owner]));
+    shard.len() > 1
+        && owner.owns_slots()
+        && owner.has_its_address()
+        && view.find_presence(owner) == Presence::Stopped
+        && shard.iter().all(|node| !node.is_up() && last_keys(context, node.id) == NeverSeen)
+}
