@@ -2,7 +2,7 @@
 
 use crate::checks::framework::remembered::{last_keys, was_failing_to_save};
 use crate::checks::prelude::*;
-use rce_cluster::shard::Presence;
+use rce_cluster::shard::{Presence, find_root};
 
 /// The replicas of a primary that cannot save. Such a replica crashes at the next write that it receives.
 pub(in crate::checks) fn find_replicas_that_cannot_save<'a>(
@@ -36,16 +36,23 @@ pub(super) fn with_failing_disks(context: &Context<'_>, finding: Finding, named:
     finding
 }
 
-/// Lists the missing nodes whose last save has failed, and then the other missing nodes if any save has failed. The disks of a shard fill
-/// up together, and the shard of a missing node is not always known.
+/// Lists the missing nodes whose last save has failed, and then those that may be in the shard of any node whose save has failed. The nodes
+/// of a shard have the same keys, so their disks fill up together.
 fn list_failing_disks(context: &Context<'_>) -> (Vec<NodeId>, Vec<NodeId>) {
-    let members = &context.view.members;
-    if !members.iter().any(|node| has_failed_to_save(context, node)) {
+    let view = context.view;
+    let failing = view.members.iter().filter(|node| has_failed_to_save(context, node)).collect_vec();
+    if failing.is_empty() {
         return (Vec::new(), Vec::new());
     }
 
-    let missing = members.iter().filter(|node| !node.is_up() && node.has_its_address());
-    missing.map(|node| node.id).partition(|id| was_failing_to_save(context, *id))
+    let is_in_other_shard = |node: &Member| {
+        let primary = find_root(view, node).filter(|primary| primary.is_up() && primary.owns_slots());
+        primary.is_some_and(|primary| failing.iter().all(|other| other.shard != primary.shard))
+    };
+    let (failed, mut doubtful): (Vec<_>, Vec<_>) =
+        view.members.iter().filter(|node| !node.is_up()).partition(|node| has_failed_to_save(context, node));
+    doubtful.retain(|node| node.has_its_address() && !is_in_other_shard(node));
+    (failed.iter().map(|node| node.id).collect(), doubtful.iter().map(|node| node.id).collect())
 }
 
 /// Whether the primary of a node has ended, and the exporter has seen no node of its shard. Full disks can be the cause.
