@@ -8,7 +8,6 @@
 
 mod node_files;
 
-use std::cell::RefCell;
 use std::fs::Permissions;
 use std::io::{ErrorKind, Write};
 use std::net::TcpListener;
@@ -29,33 +28,14 @@ pub const HANGS: Duration = Duration::from_secs(90);
 /// What a machine of CI may lack. Each line has a name, a colon and the reason.
 const ALLOWED_SKIPS: &str = include_str!("../allowed_skips.txt");
 
-/// A server and its command-line client.
-#[derive(Clone)]
-pub struct Programs {
-    pub server: String,
-    pub cli: String,
-}
-
-thread_local! {
-    /// The programs that this thread uses in place of the configured ones.
-    pub static THREAD_PROGRAMS: RefCell<Option<Programs>> = const { RefCell::new(None) };
-}
-
-fn choose_programs() -> Programs {
-    THREAD_PROGRAMS.with_borrow(Clone::clone).unwrap_or_else(|| Programs {
-        server: std::env::var("RCE_SERVER").unwrap_or_else(|_| "redis-server".into()),
-        cli: std::env::var("RCE_CLI").unwrap_or_else(|_| "redis-cli".into()),
-    })
-}
-
 /// The server program.
 pub fn server() -> String {
-    choose_programs().server
+    std::env::var("RCE_SERVER").unwrap_or_else(|_| "redis-server".into())
 }
 
 /// The client program.
 pub fn cli_program() -> String {
-    choose_programs().cli
+    std::env::var("RCE_CLI").unwrap_or_else(|_| "redis-cli".into())
 }
 
 /// Whether `program` is installed. If not, reports a skip.
@@ -98,12 +78,12 @@ pub fn has_namespaces() -> bool {
 }
 
 /// Reports that the present test is skipped, because the machine lacks this thing. An error of a set-up must fail instead.
+///
+/// `scripts/test` counts the line. In CI the test fails, unless `tests/allowed_skips.txt` lists the thing.
 pub fn skip(lacking: &str) {
-    skip_named(std::thread::current().name().unwrap_or("a test"), lacking);
-}
+    let thread = std::thread::current();
+    let test = thread.name().unwrap_or("a test");
 
-/// Reports a skip in the line that `scripts/test` counts. In CI it fails, unless `tests/allowed_skips.txt` lists the thing.
-pub fn skip_named(test: &str, lacking: &str) {
     if std::env::var_os("CI").is_some() {
         let is_allowed = ALLOWED_SKIPS.lines().any(|line| line.starts_with(&format!("{lacking}: ")));
         assert!(is_allowed, "{test} needs {lacking}, and tests/allowed_skips.txt does not let CI lack that");

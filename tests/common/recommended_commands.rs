@@ -30,7 +30,7 @@ pub(crate) const HARMLESS: &[&str] = &[
     "--cluster-simulate",
 ];
 
-/// Recommended commands that change something. `tests/long_runs/campaign/advice.rs` runs each of them on real clusters.
+/// Recommended commands that change something. `make follower` runs them on real clusters.
 pub(crate) const CHANGING: &[&str] = &[
     "CLUSTER FAILOVER",
     "CLUSTER FORGET",

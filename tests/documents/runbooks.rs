@@ -15,8 +15,11 @@ use crate::common::real_servers::{Cluster, available, cli_program, server};
 use crate::common::recommended_commands::CHANGING;
 use rce_cluster::model::finding::Severity;
 use rce_cluster::model::finding::situation::NO_SITUATION;
-use rce_diagnosis::advice::PROCEDURES_PAGE;
+use rce_diagnosis::advice::{AT_THE_END, PROCEDURES_PAGE};
 use rce_diagnosis::checks::{CHECKS, Check};
+
+/// The suite `findings` of `make follower`.
+const FINDING_SCENARIOS: &str = include_str!("../witness/findings.txt");
 
 /// Commands that can interrupt clients, delete data or merge clusters. Each has a comment that says so.
 const DANGEROUS: [&str; 16] = [
@@ -141,19 +144,11 @@ fn checks_and_runbooks_name_the_same_situations() {
 
 #[test]
 fn every_procedure_has_a_scenario_on_real_servers() {
-    // `make test-chart` follows the first two, and `tests/long_runs/campaign/advice/` the next three. The last has no command and no
-    // action: it refers to the steps of another finding.
-    const TESTED_ELSEWHERE: [&str; 6] = [
-        "find-missing-pods",
-        "attach-a-new-pod",
-        "hand-over",
-        "move-orphaned-keys",
-        "take-the-keys-back-from-a-replica",
-        "wait-before-a-rebalance",
-    ];
+    // `make test-chart` follows the first two. The last has no command and no action: it refers to the steps of another finding.
+    const TESTED_ELSEWHERE: [&str; 3] = ["find-missing-pods", "attach-a-new-pod", "wait-before-a-rebalance"];
 
-    let options =
-        include_str!("../witness/procedures.txt").split(' ').filter_map(|word| word.strip_prefix("covers="));
+    let tables = [include_str!("../witness/procedures.txt"), FINDING_SCENARIOS].concat();
+    let options = tables.split(' ').filter_map(|word| word.strip_prefix("covers="));
     let covered = BTreeSet::from_iter(options.flat_map(|names| names.split(',')).chain(TESTED_ELSEWHERE));
 
     let templates = include_str!("../../src/diagnosis/advice/procedures.steps.md");
@@ -164,6 +159,60 @@ fn every_procedure_has_a_scenario_on_real_servers() {
         let name = section.lines().next().unwrap().to_lowercase().replace(' ', "-");
         assert!(covered.contains(&*name), "no line of tests/witness/procedures.txt covers {name}");
     }
+}
+
+/// Whether a line of a runbook is a changing command, or a step that calls a procedure with one.
+fn is_changing(line: &str) -> bool {
+    if line.starts_with("   $ ") {
+        return CHANGING.iter().any(|words| line.contains(words));
+    }
+    let Some(anchor) = find_called_procedure(line) else { return false };
+
+    let has_anchor = |section: &&str| section.to_lowercase().replace(' ', "-").lines().next() == Some(anchor);
+    let procedure = PROCEDURES_PAGE.split("\n## ").find(has_anchor).expect("a procedure");
+    procedure.lines().any(is_changing)
+}
+
+/// The anchor of the procedure with whose link a step begins.
+fn find_called_procedure(line: &str) -> Option<&str> {
+    let (number, link) = line.split_once(". [")?;
+    let (_, after_text) = link.split_once("](")?;
+    let (target, _) = after_text.split_once(')')?;
+    let (page, anchor) = target.split_once('#')?;
+
+    let is_step = number.parse::<u8>().is_ok();
+    let is_procedure = ["", "procedures.md"].contains(&page);
+    (is_step && is_procedure).then_some(anchor)
+}
+
+#[test]
+fn every_situation_with_a_changing_command_has_a_scenario_on_real_servers() {
+    // A line is a scenario, `NAME | …`, or refers to one of another suite, `# NAME: …`.
+    let names =
+        FINDING_SCENARIOS.lines().filter_map(|line| line.trim_start_matches("# ").split([' ', ':']).next());
+    let played = BTreeSet::from_iter(names);
+
+    let mut changing = BTreeSet::new();
+    for check in CHECKS {
+        let mut name = check.code.to_owned();
+        let mut is_closing = false;
+        for line in check.step_templates().lines() {
+            if let Some(situation) = line.strip_prefix("### ") {
+                name = format!("{}/{situation}", check.code);
+                is_closing = false;
+            }
+
+            // The scenarios of the situations follow the steps that end all their lists.
+            is_closing |= line.starts_with(AT_THE_END);
+            if !is_closing && is_changing(line) {
+                changing.insert(name.clone());
+            }
+        }
+    }
+
+    assert!(!changing.is_empty(), "no step has a changing command");
+    let missing = Vec::from_iter(changing.iter().filter(|name| !played.contains(name.as_str())));
+    assert!(missing.is_empty(), "tests/witness/findings.txt lacks {missing:#?}");
 }
 
 #[test]
@@ -368,7 +417,7 @@ fn find_error(output_text: &str) -> Option<&str> {
     output_text.lines().find(|line| MISTAKES.iter().any(|mistake| line.to_lowercase().contains(mistake)))
 }
 
-/// `campaign::advice` runs the commands that change something, each in its situation.
+/// `make follower` runs the commands that change something, each in its situation.
 #[test]
 fn real_cluster_accepts_every_command_that_changes_nothing() {
     if !available(&server()) {

@@ -14,6 +14,7 @@ EXTRA_SECONDS = {"meet": 60, "rejoin": 25, "restore": 25}  # for the ban of CLUS
 FLAGS_WITH_VALUE = re.compile(r"--(?:seed|user|file|primary|replaces|min-keys|to|from|on|flushes|\w+\.[\w.-]+)")
 CHANGES = re.compile(
     r"FAILOVER|CONFIG SET|SETSLOT|ADDSLOTS|MEET|FORGET|REPLICATE|BGSAVE|BGREWRITE|PAUSE|MIGRATE|BUMPEPOCH|add-node"
+    r"|CLUSTER RESET|CONFIG REWRITE|ACL SETUSER|CLIENT KILL|SCRIPT (?:LOAD|FLUSH)|FUNCTION LOAD|MEMORY PURGE|UNLINK|XGROUP"
 )
 FAILURE = re.compile(r"^.*(?:\bERR\b|Could not connect|CLUSTERDOWN|NOAUTH|WRONGPASS|NOPERM|MISCONF|not found).*", re.M)
 ABSENT_NODES_SECONDS = 70  # `rejoin --each` waits about a minute for nodes that stay away
@@ -176,4 +177,7 @@ class Call:
         return True
 
     def has_setting(self, node: Node, name: str, value: str) -> bool:
-        return self.testbed.settings(node).get(name) == value
+        present = self.testbed.settings(node).get(name)
+        if present and name == "client-output-buffer-limit":  # the reply has all classes of clients
+            return value.replace("replica", "slave") in present
+        return present == value

@@ -9,13 +9,14 @@ import redis
 
 import lab
 from decisions import is_flush_question
-from exporter import CLUSTER, fetch, findings, list_open, name_of, write_call
+from exporter import CLUSTER, fetch, findings, list_findings, list_open, name_of, write_call
 from lab import Json
 from oncall import Operator
 from terminal import BACKUP_IP
 from testbed import within
 
 FULL_COVERAGE = "cluster-require-full-coverage"
+PAST_GAPS = ("slots_flapping", "slots_interrupted")  # they count gaps for ten minutes or an hour, which no step can change
 HOST_QUESTION = re.compile(r"dead, or [^.]*(?:cut off|own clients)[^.]*\?")
 
 
@@ -36,23 +37,46 @@ class Expectations:
         self.replica = self.testbed.mate(self.primary)
 
     def list_findings(self) -> list[Json]:
-        return [it for it in findings() if self.plan["finding"] in (it["check"], name_of(it))]
+        return list_findings(self.plan["finding"])
 
     def follow_finding(self) -> list[str]:
         """Follows the expected finding, and others for the remaining rounds. Returns the expectations that are not met."""
         operator, key = self.operator, "last_resort" if self.plan.get("last_resort") else "steps"
         unmet = self.list_refused_faults()
-        if within(40, self.list_findings):
+        if self.plan["suite"] == "findings":
+            self.await_steps(key)
+        elif within(40, self.list_findings):
             unmet += self.test("before")
         if not (finding := next((it for it in self.list_findings() if it[key]), None)):
             return [*unmet, f"no finding {self.plan['finding']} with {key}, but: {', '.join(list_open())}"]
         (operator.follow if key == "steps" else operator.take_last_resort)(finding)
+        self.testbed.perform(self.testbed.last_deeds)
         time.sleep(4)  # two polls
         if self.plan["rounds"] > 1:
             operator.also_follows = finding["check"]
             within(15, self.testbed.is_settled)
             operator.work(self.plan["rounds"] - 1)
         return unmet + self.test("after")
+
+    def await_steps(self, key: str) -> None:
+        """Waits until the finding has had steps for three polls. The first list of a finding is often not its last."""
+        for _ in range(3):
+            if not within(20, lambda: any(it[key] for it in self.list_findings())):
+                return
+            time.sleep(2)
+
+    def list_remaining(self) -> list[str]:
+        """The expected finding and each P1 or P2 that are still open, unless the scenario lets them stay."""
+        may_stay = {*PAST_GAPS, *self.plan.get("stays", "").split(",")}
+        due = [it for it in findings() if it["severity"] != "P3" or name_of(it) == self.plan["finding"]]
+        return [f"still open: {name_of(it)}: {it['summary']}" for it in due if may_stay.isdisjoint([it["check"], name_of(it)])]
+
+    def list_unmet_by_findings(self) -> list[str]:
+        """What a scenario of findings.txt expects in addition."""
+        if not self.operator.followed:
+            return []
+        within(self.plan["patience"], lambda: not self.list_remaining())
+        return self.list_remaining() + self.testbed.list_unmet(self.operator.terminal.transcript) + self.list_refused_faults()
 
     def list_unmet_at_end(self, wrong: dict[str, str]) -> list[str]:
         """`wrong` has the kind of each wrong sample."""

@@ -17,8 +17,8 @@ ADDRESS, CLUSTER = "127.0.0.1:19121", "shop"
 CHECK: list[str] = []  # the command that prints the findings, in a run without a daemon
 
 
-def write_config(testbed: Testbed, settings: Json | None = None) -> Path:
-    """`settings` are keys of the cluster in the configuration."""
+def write_config(testbed: Testbed, settings: Json | None = None, poll: Json | None = None) -> Path:
+    """`settings` are keys of the cluster in the configuration, and `poll` are keys of that section."""
     folder, shape = testbed.folder, testbed.shape
     cluster: Json = dict(name=CLUSTER, seeds=[f"node-{node.index}.test" if shape.names else node.ip for node in testbed.nodes])
     if shape.login != "open":
@@ -29,7 +29,11 @@ def write_config(testbed: Testbed, settings: Json | None = None) -> Path:
     if shape.tls:
         cluster["tls"] = dict(zip(["ca_file", "cert_file", "key_file"], name_tls_files(folder).values(), strict=True))
     cluster |= settings or {}
-    (folder / "config.yaml").write_text(json.dumps(dict(poll=dict(interval="2s"), clusters=[cluster])))
+
+    clusters = [cluster]
+    if testbed.foreign:
+        clusters.append(dict(cluster, name="warehouse", seeds=[node.ip for node in testbed.foreign]))
+    (folder / "config.yaml").write_text(json.dumps(dict(poll=dict(interval="2s") | (poll or {}), clusters=clusters)))
     return folder / "config.yaml"
 
 
@@ -38,9 +42,10 @@ def write_call(testbed: Testbed, words: str) -> str:
     return f"{PROGRAM} repair {words} --user admin --config.file {testbed.folder}/config.yaml --yes"
 
 
-def start_exporter(binary: str, testbed: Testbed, settings: Json | None = None) -> None:
+def start_exporter(binary: str, testbed: Testbed, settings: Json | None = None, poll: Json | None = None) -> None:
+    config = write_config(testbed, settings, poll)
     subprocess.Popen(
-        [binary, "--config.file", write_config(testbed, settings), "--web.listen-address", ADDRESS, "--log.level", "error"],
+        [binary, "--config.file", config, "--web.listen-address", ADDRESS, "--log.level", "error"],
         stdout=sys.stderr,
         start_new_session=True,
     )
@@ -75,6 +80,11 @@ def findings() -> list[Json]:
 
 def name_of(finding: Json) -> str:
     return "/".join(filter(None, [finding["check"], finding["situation"]]))
+
+
+def list_findings(name: str) -> list[Json]:
+    """The open findings of a CHECK, or of a CHECK/SITUATION."""
+    return [finding for finding in findings() if name in (finding["check"], name_of(finding))]
 
 
 def list_open() -> list[str]:

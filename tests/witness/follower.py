@@ -17,7 +17,6 @@ from pathlib import Path
 
 import isolation
 import lab
-from decision_testbed import DecisionTestbed
 from disturbed import judge
 from disturbed.run import perform_call
 from disturbed.scenarios import plan_call
@@ -30,6 +29,7 @@ from limits import Tally, add_limit
 from oncall import Operator
 from outcome import Outcome, list_problems, verdicts
 from samples import compare_with_control, describe_kinds
+from scripted_testbed import ScriptedTestbed
 from shape import Shape
 from testbed import within
 from witness import SERVERS, draw, rows
@@ -46,24 +46,29 @@ HARMS = {"HARM", "WORSE", "REVIVED", "UNASKED", "LOSS", "FALSE-SUCCESS"}
 PASSES = {"REPAIRED", "PASSED", "ANNOUNCED"}
 DECISIONS = ("late", "decisions")  # they share decisions.txt
 ALWAYS_CONTROLLED = (*DECISIONS, "returns")
-WITHOUT_CONTROL = ("regressions", "procedures", "obstacles")
+WITHOUT_CONTROL = ("findings", "regressions", "procedures", "obstacles")
 STRICT = (*ALWAYS_CONTROLLED, *WITHOUT_CONTROL)  # each of their runs must pass
 FOR_EVERY_SERVER = ("procedures", "obstacles")  # no scenario of these needs a certain server
 # Each suite is the table NAME.txt. The suite with the longest runs comes first.
 SUITES = (*ALWAYS_CONTROLLED, "copies", "guesses", "faults", "situations", "operations", "zones", *WITHOUT_CONTROL)
+FINDING_OPTIONS = (  # of each line of findings.txt, unless it sets others
+    "server=redis-7.0 persistence=none login=password exporter=scenario patience=60 "
+    "migration_slow_seconds=2s migration_stalled_seconds=4s migration_idle_seconds=4s"
+)
+DEFRAGMENTING = "redis-7.2"  # only conda-forge has this server
 ALIASES = dict(first="faults", second="situations", third="operations")
 ORDINARY = "ordinary"  # begins the name of the scenarios that are counted apart
 
 
-def cause_faults(binary: str, folder: Path, plan: Json) -> DecisionTestbed:
+def cause_faults(binary: str, folder: Path, plan: Json) -> ScriptedTestbed:
     """Runs a scenario up to the moment at which the person acts. A control needs no exporter."""
     samples = MANY_SAMPLES if plan["suite"] in ("copies", "guesses", *ALWAYS_CONTROLLED) else SAMPLES
-    testbed = DecisionTestbed(folder, plan["server"], plan["persistence"], Shape(**plan["shape"]), samples)
+    testbed = ScriptedTestbed(binary, folder, plan, samples)
     for node in testbed.nodes if plan["traffic"] else []:
         lab.background(testbed.write_forever, node)
     if "old_file" in plan and plan["rounds"]:
         save_earlier_file(binary, testbed, testbed.nodes[plan["operations"][0]["targets"][0]])
-    settings = dict(limits={key: value for key, value in plan.items() if key.endswith("_seconds")})
+    settings = testbed.exporter_settings
     if plan["rounds"] and plan["exporter"] == "before":
         start_exporter(binary, testbed, settings)
     testbed.change_everywhere()
@@ -87,6 +92,21 @@ def cause_faults(binary: str, folder: Path, plan: Json) -> DecisionTestbed:
     return testbed
 
 
+def cause_finding(binary: str, folder: Path, plan: Json) -> ScriptedTestbed:
+    """Runs a scenario of findings.txt. It starts the exporter itself, and needs no fixed times, because it has no control."""
+    testbed = ScriptedTestbed(binary, folder, plan, SAMPLES)
+    testbed.lasting_settings = plan.get("sets", "").split(",")
+    testbed.change_everywhere()
+    testbed.write_briefly()
+    testbed.existing()  # remembers what each node has, in case it hides that later
+
+    operation = plan["operations"][0]
+    testbed.cause(operation["steps"], operation["targets"])
+    within(plan["patience"], testbed.is_finding_open)
+    testbed.record_positions()
+    return testbed
+
+
 def perform(binary: str, folder: Path, plan: Json) -> Json:
     """Performs one run inside its namespaces. A control has no rounds."""
     if is_single_call(plan):
@@ -96,7 +116,7 @@ def perform(binary: str, folder: Path, plan: Json) -> Json:
     if plan["rounds"] and "never" in plan:
         lab.background(watch_check, plan["never"], false_findings)
 
-    testbed = cause_faults(binary, folder, plan)
+    testbed = (cause_finding if plan["suite"] == "findings" else cause_faults)(binary, folder, plan)
     operator = Operator(testbed, binary, wants_restore=plan.get("restore") == "yes")
     operator.also_follows = "node_failed" if is_ordinary(plan) else ""
     outcome = Outcome(operator, is_ordinary(plan) or plan["suite"] == "zones")
@@ -109,6 +129,8 @@ def perform(binary: str, folder: Path, plan: Json) -> Json:
     unmet = expectations.follow_finding() if "finding" in plan else expectations.test("before")
     if plan["suite"] in DECISIONS:
         unmet += expectations.list_refused_faults()
+    if plan["suite"] == "findings":
+        unmet += expectations.list_unmet_by_findings()
     if "old_file" in plan:
         unmet += place_earlier_file(testbed, operator.terminal.directory)
 
@@ -119,7 +141,7 @@ def perform(binary: str, folder: Path, plan: Json) -> Json:
     testbed.write_briefly()
 
     record = outcome.conclude() | testbed.judge_samples(operator.read_saved_samples())
-    record["defects"] += unmet + expectations.list_unmet_at_end(record["wrong"])
+    record["defects"] += list(dict.fromkeys(unmet)) + expectations.list_unmet_at_end(record["wrong"])
     record["defects"] += [f"a false finding has opened: {name}" for name in sorted(false_findings)]
     if "old_file" in plan:
         record["defects"] += list_destroyed_files(testbed, operator.terminal.directory)
@@ -176,6 +198,16 @@ def plan_situation(dice: random.Random, number: int, suite: list[list[str]]) -> 
     return dict(plan, shape=shape, operations=[draw(dice, plan["server"], name, weight, "primary", steps)])
 
 
+def plan_finding(dice: random.Random, number: int, suite: list[list[str]]) -> Json:
+    """The next scenario of findings.txt. Its faults begin with the first primary."""
+    plan = plan_situation(dice, number, suite)
+    operation = plan["operations"][0]
+    operation["targets"] = [0]
+    if "watch" not in operation["steps"]:
+        operation["steps"].insert(0, "watch")
+    return plan | {key: float(value) for key, value in plan.items() if key.endswith("_ratio")}
+
+
 def list_variants(row: list[str]) -> list[list[str]]:
     if "exporter=WHO" in "".join(row):
         return [[cell.replace("WHO", who) for cell in row] for who in ("before", "after", "check")]
@@ -183,6 +215,9 @@ def list_variants(row: list[str]) -> list[list[str]]:
 
 
 def read_table(suite: str) -> list[list[str]]:
+    if suite == "findings":
+        lines = rows("findings.txt", "|")
+        return [[name, runs, f"finding={name} {FINDING_OPTIONS} {options}", steps] for name, runs, options, steps in lines]
     if suite not in ALWAYS_CONTROLLED:
         return rows(f"{suite}.txt", "|")
 
@@ -197,7 +232,7 @@ def read_table(suite: str) -> list[list[str]]:
 
 
 def list_plans(name: str, args: argparse.Namespace) -> list[Json]:
-    plan = dict(faults=plan_faults, operations=plan_call, obstacles=plan_call).get(name, plan_situation)
+    plan = dict(faults=plan_faults, findings=plan_finding, operations=plan_call, obstacles=plan_call).get(name, plan_situation)
     suite = [row for row in read_table(name) for _ in range(1 if plan is plan_call else int(row[1]))]
     suite = [variant for row in suite for variant in list_variants(row)]
     random.Random(args.seed).shuffle(suite)
@@ -386,6 +421,10 @@ def main() -> bool:
     plans = map(parse_record, args.read) if args.read else [plan for name in SUITES for plan in list_plans(name, args)]
     if not (selected := [plan for plan in plans if is_selected(plan, args)]):
         parser.error("the filters select no run")
+    if not args.read and not lab.has_server(DEFRAGMENTING):
+        for plan in [plan for plan in selected if plan["server"] == DEFRAGMENTING]:
+            print(f"skipped {name_scenario(plan)}: this machine lacks {DEFRAGMENTING}, which needs micromamba")
+            selected.remove(plan)
     records, run_plan = [], functools.partial(run, args.binary, args.fewer_controls)
     gap = LATE_GAP if "late" in args.suite else 1
     with open(args.out, "a") as out:

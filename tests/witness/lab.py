@@ -76,6 +76,10 @@ def find_program(server: str, program: str = "server") -> str:
     return run(SERVERS_SCRIPT, "path", server, program)
 
 
+def has_server(server: str) -> bool:
+    return subprocess.run([SERVERS_SCRIPT, "path", server], capture_output=True, check=False).returncode == 0
+
+
 def background(function: Callable[..., object], *args: object) -> threading.Thread:
     thread = threading.Thread(target=function, args=args, daemon=True)
     thread.start()
@@ -157,6 +161,7 @@ class Lab:
         self.primaries, self.replicas = nodes[:shards], nodes[shards:]  # as they began
         self.pace: list[float] = [1] * shards
         self.held: list[socket.socket] = []
+        self.calmed = threading.Event()  # ends the faults that repeat
         self.refusals: list[str] = []
         for node in nodes:
             node("CLUSTER", "SET-CONFIG-EPOCH", node.index + 1)
@@ -195,6 +200,8 @@ class Lab:
                     tenth=slots[546],
                     last=slots[-1],
                     tag=TAGS[node.shard][0],
+                    slot=slot(TAGS[node.shard][0]),
+                    certificate=node.dir.with_suffix(".pem"),
                     clients=f"ip saddr 127.0.0.1-{OBSERVER_IP}",
                     app="ip saddr 127.0.0.1 meta mark 0",
                     exporter="meta mark 1",
@@ -219,7 +226,7 @@ class Lab:
 
     def do_every(self, node: Node, seconds: str, *words: str) -> None:
         def repeat(connection: AbstractConnection) -> None:
-            while True:
+            while not self.calmed.is_set():
                 due = time.monotonic() + float(seconds)
                 with contextlib.suppress(redis.RedisError):
                     ask(connection, *words)
@@ -259,9 +266,10 @@ class Lab:
         """Like a CPU quota. With short times it keeps a spinning server from disturbing other runs."""
 
         def repeat() -> None:
-            for name, pause in itertools.cycle([("STOP", float(stopped)), ("CONT", float(running))]):
-                self.do_signal(node, name)
-                time.sleep(pause)
+            while not self.calmed.is_set():
+                for name, pause in ("STOP", stopped), ("CONT", running):
+                    self.do_signal(node, name)
+                    time.sleep(float(pause))
 
         background(repeat)
 

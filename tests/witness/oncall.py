@@ -4,6 +4,7 @@ It follows `action`, `nodes`, `commands` and `must_succeed`. It ends a list when
 command that is a choice, except a restore that the scenario wants, and the promotion of a replica with the newer files.
 For BACKUP_HOST, it starts a temporary server from the newest
 copy of each shard. For NEW_HOST, it starts an empty server. It has no backup unless the scenario makes one.
+A scenario can give it answers for other placeholders, and deeds for steps that it would not understand.
 """
 
 import json
@@ -13,12 +14,12 @@ from pathlib import Path
 
 import lab
 from calls import Call
-from decision_testbed import DecisionTestbed
 from decisions import find_commands, is_choice_of_copy, is_flush_question, is_restore_decision, list_undecided_restores
 from exporter import findings, list_open, name_of, read_shown_steps
 from lab import Json, Node
 from markers import markers_in, markers_loaded_from, markers_saved_in, slot_of
 from samples import read_directory, read_values
+from scripted_testbed import ScriptedTestbed
 from terminal import BACKUP_IP, Terminal
 from testbed import within
 
@@ -29,6 +30,7 @@ PLACEHOLDER = re.compile(r"(?<![${])\b(?:[A-Z]+_[A-Z_]+|HOST|PORT|FILE|SEED|SETT
 ACTIONS = {
     "copy_data_directory": "copy_all",
     "copy_rdb_file": "copy_rdb",
+    "end_child_process": "read",  # the commands of the step end it
     "find_volume": "read",
     "inspect": "read",
     "keep_stopped": "keep_stopped",
@@ -55,7 +57,7 @@ KEPT_HOLD = "stays, because these absent nodes may need it"
 
 
 class Operator:
-    def __init__(self, testbed: DecisionTestbed, binary: str, wants_restore: bool) -> None:
+    def __init__(self, testbed: ScriptedTestbed, binary: str, wants_restore: bool) -> None:
         self.wants_restore = wants_restore
         self.testbed, self.terminal = testbed, Terminal(testbed, binary)
         self.note = self.terminal.note
@@ -196,7 +198,14 @@ class Operator:
             self.note("    the flush was intended")
             return False
 
-        if not self.by_hand(step) and (step["on_host"] or not step["commands"]):
+        if self.testbed.last_step and re.match(self.testbed.last_step, step["text"]):
+            self.note("    the person stops here, as an earlier step has asked")
+            return False
+
+        deeds = self.testbed.take_deeds(step)
+        self.testbed.perform(deeds)
+        is_understood = self.by_hand(step) or bool(deeds)
+        if not is_understood and (step["on_host"] or not step["commands"]):
             self.not_understood.append(step["text"])
             self.note("    not understood")
         self.commands += len(step["commands"])
@@ -264,6 +273,7 @@ class Operator:
             self.note(f"    {self.obstacle}")
 
     def fill_in_and_run(self, line: str, step: Json) -> bool:
+        line = self.testbed.fill_in(line)
         if "BACKUP_HOST" in line:
             return self.restore_copies(line.replace("BACKUP_HOST", BACKUP_IP).replace("BACKUP_PORT", str(lab.PORT)), step)
         if "cut-aof FILE" in line and self.copies:

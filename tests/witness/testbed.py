@@ -64,6 +64,7 @@ class Testbed(lab.Lab):
         self.former_addresses: dict[str, Node] = {}
         self.ids = {node.id: node for node in self.nodes}  # also those that a node got later; `node.id` is its first one
         self.gone: set[Node] = set()  # the host never returns
+        self.foreign: list[Node] = []  # the nodes of a second cluster, which the exporter watches, too
         self.kept_stopped: set[Node] = set()  # a step has said that the server must not start again
         self.without_volume: set[Node] = set()
         self.frozen: set[Node] = set()
@@ -85,6 +86,7 @@ class Testbed(lab.Lab):
                 print("availability-zone", self.find_zone(node), file=file)
         self.usual = {node: self.settings(node) for node in self.nodes}
         self.set_by_faults: set[tuple[Node, str, str]] = set()
+        self.lasting_settings: list[str] = []  # which the steps are meant to change permanently
 
     def save_to_disk(self, node: Node) -> None:
         """On a busy machine, SAVE blocks a large primary until its replica takes over."""
@@ -147,7 +149,7 @@ class Testbed(lab.Lab):
     def do_at(self, node: Node, who: str, *words: str) -> None:
         replicas = [replica for replica in self.replicas if replica.shard == node.shard]
         groups = dict(mate=[self.mate(node)], other=[self.other(node)], second=replicas[1:2], replicas=replicas, all=self.nodes)
-        groups |= dict(zone=self.list_zone(node), running=list(filter(self.runs, self.nodes)))
+        groups |= dict(zone=self.list_zone(node), running=list(filter(self.runs, self.nodes)), new=self.nodes[-1:])
         groups["bystander"] = [self.mate(self.other(self.other(node)))]
         self.apply([shlex.join(words)], [target.index for target in groups[who]])
 
@@ -370,6 +372,7 @@ class Testbed(lab.Lab):
         """Each setting that differs from the start and from what a fault has set, and each pause."""
         awake = [node for node in self.nodes if self.runs(node) and node not in self.frozen | self.gone]
         changed = {(node, *pair) for node in awake for pair in self.settings(node).items() - self.usual[node].items()}
+        changed = {(node, name, value) for node, name, value in changed if name not in self.lasting_settings}
         return (changed - self.set_by_faults) | {(node, "CLIENT", "PAUSE") for node in awake if self.is_paused(node)}
 
     def in_memory(self, node: Node) -> set[str]:

@@ -1,36 +1,15 @@
-//! Changes the files of real nodes: lost and swapped volumes, new addresses, and exchanged identities.
+//! Changes the files of real nodes: lost volumes, new addresses, and exchanged identities.
 
 use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 
-use tempfile::TempDir;
-
 use super::{Cluster, free_port};
 
 impl Cluster {
-    /// Kills a node and starts it at the same address without its files: empty, and with a new id. Returns the directory
-    /// with the old files.
-    pub fn lose_volume(&self, address: &str) -> PathBuf {
-        let volume = TempDir::with_prefix_in("volume-", &self.dir).expect("a directory").keep();
-        self.swap_volume(address, &volume);
-        volume
-    }
-
-    /// Kills a node and starts it with the files in `volume`, which then holds the node's previous ones.
-    pub fn swap_volume(&self, address: &str, volume: &Path) {
+    /// Kills a node and starts it at the same address without its files: empty, and with a new id.
+    pub fn lose_volume(&self, address: &str) {
         self.kill(address);
-
-        let node = self.node_dir(address);
-        let temporary = TempDir::new_in(&self.dir).expect("a directory");
-        for (from, to) in [(&*node, temporary.path()), (volume, &*node), (temporary.path(), volume)] {
-            for entry in std::fs::read_dir(from).expect("a directory") {
-                let name = entry.expect("an entry").file_name();
-                if !is_file_of_script(&name) {
-                    std::fs::rename(from.join(&name), to.join(&name)).expect("renamed");
-                }
-            }
-        }
-
+        self.erase(address);
         self.start(address);
     }
 

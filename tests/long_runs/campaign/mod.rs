@@ -4,9 +4,6 @@
 //! a time. Other checks that may fire as well are listed with each fault, with the reason; any further finding is a
 //! failure.
 //!
-//! The module `advice` runs the commands that findings recommend. Run it and `detection` one after the other: together they overload
-//! two cores, and healthy servers miss the timeout of a poll.
-//!
 //! `RCE_SERVER` and `RCE_CLI` choose another server than the installed one, `CAMPAIGN=full` watches a healthy cluster
 //! for ten minutes, and `UPDATE=1` writes the results to `docs/development/results.md`.
 //!
@@ -26,12 +23,10 @@
 //! | clients that stay at the old primary, with and without the right to list them | `stuck_clients` |
 //! | memory and connections that grow, until writes are refused | `forecasts` |
 //! | the least rights, on a real server | `access` |
-//! | the commands of findings, run as printed; a primary that lost its volume, and ways to recover | `advice` |
 //! | healthy for ten minutes, planned failover, rolling restart, reshard of 1000 slots with keys, rebalance, node added and removed | `planned_operations_under_load` |
 //! | the same with a cluster that has never received a write | `planned_operations_without_writes` |
 
 pub(crate) mod access;
-pub(crate) mod advice;
 pub(crate) mod atomic_migrations;
 pub(crate) mod bus;
 pub(crate) mod check_command;

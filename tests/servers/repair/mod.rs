@@ -27,6 +27,7 @@ mod logins;
 mod membership;
 mod orphans;
 mod pods;
+mod printed_steps;
 mod promote;
 mod reads;
 mod rejoins;
