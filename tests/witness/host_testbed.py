@@ -108,6 +108,15 @@ class HostTestbed(LoadTestbed):
         """The next shard gets `$slot`, and the node keeps its keys."""
         self.apply(["drop_slot $slot", "at other CLUSTER ADDSLOTS $slot", "wait 3"], [node.index])
 
+    def do_scatter(self, node: Node) -> None:
+        """The next shard gets every second slot that has no keys. A reply to CLUSTER NODES then has more than 20 kB."""
+        other = self.other(node)
+        slots = set(lab.SLOTS[node.shard][::2]) - set(map(lab.slot, lab.TAGS[node.shard]))
+        for command in ["MULTI"], ["CLUSTER", "DELSLOTS", *slots], ["CLUSTER", "ADDSLOTS", *slots], ["CLUSTER", "BUMPEPOCH"]:
+            other(*command)
+        other("EXEC")
+        lab.until(lambda: slots.isdisjoint(self.own_slots(node)))
+
     def do_second_cluster(self, node: Node) -> None:
         """Starts a cluster at 127.0.0.31 and 127.0.0.32. It has the higher epoch for the slots of the first shard only."""
         config = self.shape.render_config(self.folder)
