@@ -5,9 +5,10 @@ use std::sync::Arc;
 use super::attribution::measure_requests;
 use super::baseline::Baseline;
 use super::copied_keys::remove_lookups_of_copies;
-use super::facts::{CommandRates, FailingRedirects, NodeRequests, RequestErrors, RequestRates, divide};
+use super::facts::{
+    CommandRates, FailingRedirects, NodeRequests, RequestErrors, RequestRates, Successes, divide,
+};
 use super::failing_redirects::{RedirectRates, RedirectTracker};
-use super::fall::Successes;
 use super::ignored_commands::remove_ignored_errors;
 use super::poll_requests::PollRequests;
 use super::rate_before_fault::Step;

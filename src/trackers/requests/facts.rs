@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::fall::Successes;
 use super::rate_before_fault::RateBeforeFault;
 use rce_cluster::model::cluster_view::Member;
 use rce_cluster::model::command_kinds::CommandName;
@@ -52,6 +51,13 @@ pub struct RequestRates {
     pub(crate) whole_requests: f64,
     /// Transactions of which a command was refused.
     pub aborted_transactions: f64,
+}
+
+/// The successful requests of a node in the last seconds.
+#[derive(Clone, Copy, Debug)]
+pub struct Successes {
+    pub per_second: f64,
+    pub seconds: f64,
 }
 
 /// The calls of one command per second.

@@ -8,7 +8,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::baseline::MIN_USUAL_REQUESTS;
-use super::facts::RequestFall;
+use super::facts::{RequestFall, Successes};
 use super::rate_before_fault::has_changed;
 use rce_cluster::model::time::MonotonicTime;
 
@@ -23,13 +23,6 @@ const MIN_COMPARISONS: u8 = 3;
 const CONTINUED_RISE: f64 = 1.1;
 /// Once the time for watching has passed without a fall, the sign must grow by this factor to count as a new rise.
 const NEW_RISE: f64 = 2.0;
-
-/// The successful requests of a node in the last seconds.
-#[derive(Clone, Copy, Debug)]
-pub struct Successes {
-    pub per_second: f64,
-    pub seconds: f64,
-}
 
 /// Whether at most this `share` of the `usual` requests per second succeeds, and chance does not explain that.
 pub fn has_fallen(usual: f64, now: Successes, share: f64) -> bool {

@@ -4,8 +4,10 @@ use serde::{Deserialize, Serialize};
 
 use super::baseline::{Baseline, Level, MIN_USUAL_REQUESTS};
 use super::error_priority::MIN_LOGINS;
-use super::facts::{COLLAPSED, ErrorLevel, MIN_STOPPED_REQUESTS, RequestErrors, RequestRates, TrafficStop};
-use super::fall::{FallWatch, Successes, has_fallen};
+use super::facts::{
+    COLLAPSED, ErrorLevel, MIN_STOPPED_REQUESTS, RequestErrors, RequestRates, Successes, TrafficStop,
+};
+use super::fall::{FallWatch, has_fallen};
 use super::node_rates::{NodeRates, OutsideFacts};
 use super::old_errors::{NewErrors, OldErrors};
 use super::rate_before_fault::{MIN_SECONDS, RecentRequests, has_changed};

@@ -10,8 +10,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use super::counters::Counters;
-use super::facts::{NodeRequests, divide};
-use super::fall::Successes;
+use super::facts::{NodeRequests, Successes, divide};
 use super::node_rates::OutsideFacts;
 use super::old_errors::{Lifetimes, OldErrors};
 use super::rate_before_fault::{Onset, RateBeforeFault, RecentRequests};

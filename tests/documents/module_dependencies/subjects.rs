@@ -196,8 +196,6 @@ const DIRECT_FIELDS: &[&str] = &[
     "topology.removed",
     // Without it, a cluster that has no replicas is taken to be meant so.
     "with_failed_replicas",
-    // Without it, keys with a TTL are taken to be as large as the others.
-    "sizes_of_keys_with_ttl",
     // Measured up to the last reply of each node. Without it, nothing is confirmed.
     "new_connections",
     // Dropped when the number of keys has changed. Without it, no slot is named and no plan is recommended.

@@ -210,6 +210,13 @@ pub(in crate::checks) fn find_last_claim<'a>(context: &Context<'a>, id: NodeId) 
     context.history.node_states.last_claims.get(&id)
 }
 
+/// The claims of all nodes that do not reply.
+pub(in crate::checks) fn list_last_claims<'a>(
+    context: &Context<'a>,
+) -> impl Iterator<Item = &'a Claim> + use<'a> {
+    context.history.node_states.last_claims.values()
+}
+
 /// The first poll in which a majority flagged a node as FAIL.
 pub(in crate::checks) fn first_failure(context: &Context<'_>, id: NodeId) -> Remembered<()> {
     remember(context, context.history.topology.failed_since.get(&id).map(|at| ((), *at)))

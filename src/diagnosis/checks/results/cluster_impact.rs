@@ -13,6 +13,7 @@
 use super::coverage::find_uncovered_slots;
 use super::node_service::{NodeService, ServingNode, list_nodes};
 use crate::checks::addresses::find_wrong_address;
+use crate::checks::framework::remembered::list_handover_requests;
 use crate::checks::impact::{find_client_delays, find_rate_before_fault, measure_impact};
 use crate::checks::migrations::has_circling_requests;
 use crate::checks::prelude::*;
@@ -113,7 +114,7 @@ fn impact_with_failed_requests(
 
 /// Whether a handover was requested just now. It pauses the writes of its shard, and no server counts those that time out meanwhile.
 fn has_recent_handover(context: &Context<'_>) -> bool {
-    let last = context.history.handover_requests.last();
+    let last = list_handover_requests(context).last();
     last.is_some_and(|requests| context.view.polled_at.seconds_since(requests.seen_at) <= MAX_PAUSE_SECONDS)
 }
 

@@ -1,6 +1,6 @@
 //! The nodes that do not reply, and that take the slots of a primary when they return. No node table of a peer shows their claim.
 
-use crate::checks::framework::remembered::find_last_claim;
+use crate::checks::framework::remembered::{find_last_claim, list_last_claims};
 use crate::checks::prelude::*;
 
 /// The primaries that lose slots when a node returns, because it has claimed them with a higher epoch while it was cut off.
@@ -15,8 +15,7 @@ pub(in crate::checks) fn list_losers<'a>(context: &Context<'a>, node: &Member) -
 
 /// Whether a primary loses slots when a node returns that does not reply now.
 pub(super) fn has_hidden_winner(context: &Context<'_>, primary: &Member) -> bool {
-    let claims = &context.history.node_states.last_claims;
-    primary.owns_slots() && claims.values().any(|claim| claim.wins_against(primary))
+    primary.owns_slots() && list_last_claims(context).any(|claim| claim.wins_against(primary))
 }
 
 /// Whether a stopped node would take slots at its start, and then serve its old keys, or none.
