@@ -336,9 +336,11 @@ impl<'a> Causes<'a> {
 /// Whether all steps of a finding are shown, even if another check reports that a node has the last copy of some keys.
 ///
 /// Steps that restore the quorum are always shown, because the steps that protect a copy need a quorum, and because they first save each
-/// copy that they endanger. The steps of a group are always shown, too, because they do not touch guarded shards.
+/// copy that they endanger. So are the steps that end a split brain, without which no restore works. The steps of a group are always shown,
+/// too, because they do not touch guarded shards.
 fn is_never_withheld(check_result: &CheckResult, finding: &Finding) -> bool {
-    finding.guards_last_copy || finding.carries_group || check_result.check.steps.restores_votes
+    let steps = &check_result.check.steps;
+    finding.guards_last_copy || finding.carries_group || steps.restores_votes || steps.ends_split_brain
 }
 
 /// Whether `cause` names nodes, while `effect` names no node, or a node that `cause` does not name.

@@ -142,8 +142,10 @@ fn build_finding(context: &Context<'_>, reason: FailStateReason, refusing: &[&Me
     // No promotion is offered for a primary that imports slots from an owner unknown to it. Its replica does not know of the import, so
     // clients would not find the keys that have moved.
     for primary in refusing.iter().filter(|primary| find_hidden_owners(context.view, primary).is_empty()) {
-        let replicas = group_candidates(context, primary).with_keys;
-        promotable.extend(replicas.into_iter().find(|replica| !context.view.find_signs(replica).is_refusing));
+        // `repair promote` replaces a primary that replies only by a replica with a working link.
+        let mut linked =
+            group_candidates(context, primary).with_keys.into_iter().filter(|it| it.is_link_up());
+        promotable.extend(linked.find(|replica| !context.view.find_signs(replica).is_refusing));
     }
 
     let way_out = if promotable.is_empty() { "" } else { " Promote a replica: it serves the slots at once." };
