@@ -682,7 +682,7 @@ components:
                   check: { type: string }
                   text: { type: string }
                   shown_commands: { type: array, items: { type: string }, description: The commands as the status page has shown them. }
-                  done: { type: boolean, description: Whether the servers show that nothing is left to do. }
+                  done: { type: boolean, description: "Whether the servers show that nothing is left to do. For a restore, the cluster has all writes of its copies." }
         chart:
           type: object
           required: [start, step_seconds, failed_ratios]

@@ -132,7 +132,8 @@ impl Incidents {
             Arc::make_mut(incident).finish_poll(&findings, poll);
         }
         for incident in self.all.iter_mut().filter(|it| it.is_final && it.follow_ups.needs_polls(now)) {
-            Arc::make_mut(incident).follow_ups.follow_servers(poll.view);
+            let started_at = incident.started_at;
+            Arc::make_mut(incident).follow_ups.follow_servers(poll, started_at);
         }
 
         self.remove_old(now);

@@ -38,8 +38,8 @@ pub use absent_nodes::{
 pub use caches::{find_cached_keys, is_cache};
 pub use capacity::{MemoryUse, list_weaknesses};
 pub use copies::{
-    FLUSHES, KeyShortage, compare_copies, count_extra_keys, find_heir, find_key_shortage, find_root,
-    find_winner, is_claimant, is_spare_copy, list_replicas,
+    FLUSHES, KeyShortage, PING_BYTES, compare_copies, count_extra_keys, find_heir, find_key_shortage,
+    find_root, find_winner, is_claimant, is_spare_copy, list_replicas,
 };
 pub use election::{
     Promotion, PromotionBlocker, check_promotion, describe_missing_votes, describe_outdated_epoch,

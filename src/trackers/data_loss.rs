@@ -14,8 +14,9 @@ mod lost_writes;
 mod orphaned_keys;
 mod position;
 mod rollbacks;
+mod spare_copies;
 
-pub use absences::{Absence, MIGRATING_COMMANDS};
+pub use absences::{Absence, MIGRATING_COMMANDS, OwnWrites};
 pub(super) use absences::{AbsenceTracker, LossFacts};
 pub(crate) use client_writes::ClientWrites;
 pub use copy_times::{CopyTimes, FileTime};
@@ -34,3 +35,4 @@ pub(super) use lost_writes::{ReplicatedMark, WriteHistory};
 pub use orphaned_keys::OrphanedKeys;
 pub(super) use orphaned_keys::update_orphaned_keys;
 pub(super) use rollbacks::RollbackTracker;
+pub(super) use spare_copies::{SpareCopyTracker, StrayKeys};

@@ -45,7 +45,7 @@ use connections::NewConnectionTracker;
 use counter_rates::CounterRateTracker;
 use data_loss::{
     AbsenceTracker, ClientWrites, DataLossTracker, FlushTracker, KeptKeyTracker, KeyHistory, LossFacts,
-    MoveTracker, OrphanedKeys, update_key_histories, update_orphaned_keys,
+    MoveTracker, OrphanedKeys, SpareCopyTracker, StrayKeys, update_key_histories, update_orphaned_keys,
 };
 use failover::{
     ClientListResult, FailedHandoverTracker, HandoverRequestTracker, LostReplicaTracker, TopologyTracker,
@@ -150,6 +150,8 @@ pub struct Trackers {
     kept_keys: KeptKeyTracker,
     #[serde(skip)]
     client_writes: ClientWrites,
+    #[serde(skip)]
+    spare_copies: SpareCopyTracker,
     #[serde(skip)]
     fullest_slots: FullestSlotTracker,
     #[serde(skip)]
@@ -275,6 +277,8 @@ impl Trackers {
             writes: &self.client_writes,
         };
         let absences = self.absences.update(view, &facts);
+        let stray = StrayKeys { absences: &absences, orphaned: &self.orphaned_keys, kept: &kept_keys };
+        let spare_copies = self.spare_copies.update(view, &facts, &stray);
 
         HistorySummary {
             observed_since: self.observed_since,
@@ -302,6 +306,7 @@ impl Trackers {
             moved_losses,
             data_losses,
             absences,
+            spare_copies,
             kept_keys,
             client_writes: self.client_writes.clone(),
             nodes_to_count: nodes_with_moves

@@ -78,6 +78,8 @@ pub struct HistorySummary {
     pub data_losses: BTreeMap<NodeId, DataLoss>,
     /// What has happened since a node last had the keys of its shard, for the nodes that do not have them now.
     pub absences: BTreeMap<NodeId, Absence>,
+    /// The nodes that are away or have just come back, and whose shard has all writes that they have had since this time.
+    pub spare_copies: BTreeMap<NodeId, MonotonicTime>,
     /// The keys that nodes have kept as replicas, in slots that their primaries have lost.
     pub kept_keys: BTreeMap<NodeId, KeptKeys>,
     /// For each node, the latest range of replication offsets in which no client has written.

@@ -1,8 +1,10 @@
 //! The steps that may remain when their finding has ended, such as a restore, or setting a value back.
 //!
 //! The replies of the servers show sync delays (*holds*), replication links and settings. So a step that changes one of these is marked as
-//! done once the replies show that. Saves and restores leave no trace in the replies, so they are never marked as done.
+//! done once the replies show that. Saves and restores leave no trace in the replies. But nothing is left to do for a restore once the
+//! replies prove that the cluster has all writes of its copies.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -46,6 +48,9 @@ pub struct FollowUps {
     /// The steps that findings have now, each with the first poll that showed it.
     #[serde(skip)]
     offered: Arc<Vec<FollowUp>>,
+    /// The nodes whose copies have turned out to have no write that the cluster lacks, and for which no finding has offered a restore since.
+    #[serde(skip)]
+    spare: BTreeSet<NodeId>,
     /// When the steps were last read, and the checks and situations of the findings at that time.
     #[serde(skip)]
     reading: Option<(MonotonicTime, Vec<[&'static str; 2]>)>,
@@ -81,7 +86,12 @@ impl FollowUps {
     }
 
     /// Updates the steps from the incident's `own` findings in a poll, and from the replies of the servers.
-    pub(super) fn update(&mut self, own: &[UrgentFinding<'_>], poll: &PollFacts<'_>) {
+    pub(super) fn update(
+        &mut self,
+        own: &[UrgentFinding<'_>],
+        poll: &PollFacts<'_>,
+        started_at: MonotonicTime,
+    ) {
         let now = poll.view.polled_at;
         let causes = Causes::new(poll.check_results, poll.view);
         let shown =
@@ -99,7 +109,7 @@ impl FollowUps {
             self.read_lists(&shown, &causes, poll);
         }
 
-        self.follow_servers(poll.view);
+        self.follow_servers(poll, started_at);
     }
 
     /// Reads the steps of the `shown` findings. Keeps the steps that were shown for long enough, and marks as due those that no
@@ -141,6 +151,9 @@ impl FollowUps {
             let is_shared = step.effect.kind == EffectKind::Release;
             step.is_due =
                 !offered.iter().any(|it| it.includes(step) && (!is_shared || it.check == step.check));
+        }
+        for step in offered.iter().filter(|step| step.is_restore()) {
+            self.spare.retain(|id| !step.effect.nodes.contains(id));
         }
         self.offered = Arc::new(offered);
     }
@@ -192,8 +205,13 @@ impl FollowUps {
     }
 
     /// Marks as done the steps whose result the replies show. Removes the preparations for a split brain once a losing primary has begun to
-    /// sync or does not reply, because they could then do harm.
-    pub(super) fn follow_servers(&mut self, view: &ClusterView) {
+    /// sync or does not reply, because they could then do harm. `started_at` is the start of the incident.
+    pub(super) fn follow_servers(&mut self, poll: &PollFacts<'_>, started_at: MonotonicTime) {
+        // A proof that begins later does not cover a copy from an earlier absence of the same node.
+        let proofs = poll.summary.spare_copies.iter().filter(|(_, since)| **since < started_at);
+        self.spare.extend(proofs.map(|(id, _)| *id));
+
+        let view = poll.view;
         if !view.has_reply() || !self.needs_polls(view.polled_at) {
             return;
         }
@@ -208,6 +226,11 @@ impl FollowUps {
         for step in Arc::make_mut(&mut self.steps).iter_mut().filter(|step| is_followed(step, view.polled_at))
         {
             let effect = &step.effect;
+            if step.is_restore() {
+                step.is_done = step.is_due && effect.nodes.iter().all(|id| self.spare.contains(id));
+                continue;
+            }
+
             let may_hold =
                 |node: &Member| node.has_hold() || node.setting("repl-diskless-sync-delay").is_none();
             let is_held = effect.holders.iter().filter_map(|id| view.member(*id)).any(may_hold);
@@ -223,6 +246,11 @@ impl FollowUps {
 /// Whether a step must still be compared with the replies: they can show its result, and it is not done, or its finding ended only
 /// recently.
 fn is_followed(step: &FollowUp, now: MonotonicTime) -> bool {
+    if step.is_restore() {
+        // A restore without nodes is from a backup.
+        return !step.is_done && !step.effect.nodes.is_empty() && now < step.at.plus(TIME_ON_PAGE);
+    }
+
     let is_visible = !step.effect.holders.is_empty() || step.effect.setting.is_some();
     is_visible && (!step.is_done || now < step.at.plus(TIME_TO_SETTLE))
 }

@@ -368,7 +368,7 @@ impl Incident {
         self.update_worst_moment(&own, poll);
         self.update_title(&own, poll);
         self.update_changes(&own);
-        self.follow_ups.update(&own, poll);
+        self.follow_ups.update(&own, poll, self.started_at);
 
         if self.takes_events(now) {
             self.add_events(poll);

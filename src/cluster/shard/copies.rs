@@ -9,6 +9,9 @@ use crate::shard::{Histories, is_most_lost};
 /// The commands that delete all keys.
 pub const FLUSHES: [&str; 2] = ["flushall", "flushdb"];
 
+/// The bytes of a ping in the replication stream. Every write is longer.
+pub const PING_BYTES: u64 = 14;
+
 impl Member {
     /// Whether this node is known to have all keys of a `replica` that replies. Equal numbers of keys do not show that. A replica
     /// whose link is broken may have keys that were deleted since, perhaps by mistake.
@@ -39,6 +42,23 @@ impl Member {
         // A primary that starts from an RDB file takes a new replication id. Until its first write, its data is that of the former id
         // at the offset of the file.
         has(&replica.replid) || (reaches(replica, &replica.replid2, offset) && has(&replica.replid2))
+    }
+
+    /// Whether this node has received all writes of another `node`. That node may be ahead by one ping. The bytes of two pings could
+    /// also be a write.
+    pub fn has_writes_of(&self, node: &Self) -> bool {
+        self.has_history_of(node) || self.measure_lead_of(node).is_some_and(|bytes| bytes <= PING_BYTES)
+    }
+
+    /// By how many bytes of the replication stream another `node` is ahead of this one; `None` if their replies do not show that.
+    pub fn measure_lead_of(&self, node: &Self) -> Option<u64> {
+        let other = node.replication()?;
+        self.measure_missing(&other.replid, other.offset?)
+    }
+
+    /// Whether this primary may lack keys of another `node` that nobody meant to delete, although it has received their writes.
+    pub fn may_have_lost_keys_of(&self, node: &Self) -> bool {
+        self.has_run_flush() || find_key_shortage(self, node).is_some()
     }
 
     /// Whether the node has run a flush since it was started.

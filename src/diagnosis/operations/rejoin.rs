@@ -11,7 +11,8 @@ use super::holds::{find_waiting_replicas, is_linked, may_lose_keys};
 use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
-use rce_cluster::shard::{find_key_shortage, is_better_copy, rank_replicas};
+use rce_cluster::model::formats::format_bytes;
+use rce_cluster::shard::{PING_BYTES, is_better_copy, rank_replicas};
 
 /// Lists the servers that may hold back a full sync for `node`: the replying nodes of its shard, and the server that it replicates, which
 /// may be in another shard or in no cluster.
@@ -73,9 +74,21 @@ pub fn find_newer_copy<'a>(view: &'a ClusterView, holders: &[Target], id: NodeId
 pub fn find_primary_with_all_writes(view: &ClusterView, id: NodeId) -> Option<&Member> {
     let node = view.member(id)?;
     let primary = view.primary_of(node)?;
-    let has_lost_keys = primary.has_run_flush() || find_key_shortage(primary, node).is_some();
+    (primary.has_writes_of(node) && !primary.may_have_lost_keys_of(node)).then_some(primary)
+}
 
-    if primary.has_history_of(node) && !has_lost_keys { Some(primary) } else { None }
+/// Writes the sentences that limit the writes which only a waiting node has; `None` unless it is ahead of its primary.
+pub fn describe_lead(view: &ClusterView, id: NodeId) -> Option<String> {
+    let node = view.member(id)?;
+    let primary = view.primary_of(node)?;
+    if primary.has_writes_of(node) {
+        return None;
+    }
+
+    let lead = format_bytes(primary.measure_lead_of(node)?);
+    Some(format!(
+        "{node} has up to {lead} of writes that {primary} never got. Its pings count, too, with {PING_BYTES} B each."
+    ))
 }
 
 /// Whether each waiting replica has requested a full sync from its server among `holders`. Until then it may still get a partial sync.

@@ -13,7 +13,7 @@ use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::formats::format_keys;
 use rce_diagnosis::operations::arguments::{Rejoin, Restore};
 use rce_diagnosis::operations::nodes::find_target;
-use rce_diagnosis::operations::rejoin::{find_newer_copy, list_newest_first};
+use rce_diagnosis::operations::rejoin::{describe_lead, find_newer_copy, list_newest_first};
 
 /// The file for one node.
 pub(super) struct NodeFile {
@@ -139,6 +139,9 @@ impl<'a> Files<'a> {
                 continue;
             }
 
+            if let Some(lead) = describe_lead(&view, file.node) {
+                session.print(lead);
+            }
             if let Some(newer) = find_newer_copy(&view, &self.holders, file.node) {
                 let name = &file.writer.name;
                 session.print(format!(

@@ -36,6 +36,8 @@ pub struct Absence {
     pub is_observed: bool,
     /// The node has writes that its successor never got.
     pub has_own_writes: bool,
+    /// `None` if the replication ids of the successor do not show it.
+    pub last_own_writes: Option<OwnWrites>,
     /// The successor has lost keys.
     pub has_missed_loss: bool,
     /// Slots have left the successor without a migration.
@@ -44,6 +46,15 @@ pub struct Absence {
     pub has_missed_migration: bool,
     /// The number of calls of [`DELETING_COMMANDS`] that the exporter has seen on the successor during the absence.
     pub missed_deletes: u64,
+}
+
+/// The writes that a node had at its last reply as a primary or as a connected replica, and that its successor never got.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct OwnWrites {
+    /// An upper limit of their bytes in the replication stream.
+    pub bytes: u64,
+    /// The time of that reply.
+    pub at: MonotonicTime,
 }
 
 /// What other trackers have found in the same poll.
@@ -286,6 +297,9 @@ impl AbsenceTracker {
             successor: successor.id,
             is_observed: applied_at.is_some() && !node.since_applied.is_unobserved,
             has_own_writes: node.since_applied.has_own_writes,
+            last_own_writes: node.position.as_ref().and_then(|last| {
+                Some(OwnWrites { bytes: last.measure_missing(successor, writes)?, at: last.at })
+            }),
             has_missed_loss: lost_keys_at.is_some_and(is_missed),
             has_missed_loss_of_slots: has_lost_slots || lost_slots_at.is_some_and(is_missed),
             has_missed_migration: node.since_applied.has_missed_migration,

@@ -53,6 +53,42 @@ impl ClientWrites {
     }
 }
 
+/// The counters of one reply that a write raises.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct WriteCounters {
+    changes: Option<u64>,
+    calls: Option<u64>,
+    last_save_time: Option<u64>,
+    saves: Option<u64>,
+}
+
+impl WriteCounters {
+    pub(super) fn from_snapshot(snapshot: &NodeSnapshot) -> Self {
+        Self {
+            changes: snapshot.unsigned(CHANGES),
+            calls: count_write_calls(snapshot),
+            last_save_time: snapshot.unsigned("rdb_last_save_time"),
+            saves: snapshot.unsigned("rdb_saves"),
+        }
+    }
+
+    /// Whether a `later` reply of the same process shows that it has run no write since; `None` if a counter is missing.
+    pub(super) fn is_unchanged_in(&self, later: &NodeSnapshot) -> Option<bool> {
+        let has_saved = self.last_save_time != later.unsigned("rdb_last_save_time")
+            || self.saves != later.unsigned("rdb_saves");
+        if !has_saved {
+            return Some(self.changes? == later.unsigned(CHANGES)?);
+        }
+
+        // A save resets the number of changes, so the calls of write commands are compared instead.
+        Some(
+            later.unsigned(CHANGES)? == 0
+                && later.command_stats_at == Some(later.queried_at)
+                && self.calls? == count_write_calls(later)?,
+        )
+    }
+}
+
 /// Returns the replication id of a primary and its range of offsets between two replies, if no client has written in that time.
 fn find_offsets_without_writes<'a>(
     before: &NodeSnapshot,
@@ -61,15 +97,7 @@ fn find_offsets_without_writes<'a>(
     let first = before.replication.as_ref().ok()?;
     let last = now.replication.as_ref().ok()?;
 
-    let has_saved = ["rdb_last_save_time", "rdb_saves"].iter().any(|it| before.text(it) != now.text(it));
-    let is_unchanged = if has_saved {
-        // A save resets the number of changes, so the calls of write commands are compared instead.
-        now.unsigned(CHANGES)? == 0
-            && now.command_stats_at == Some(now.queried_at)
-            && count_write_calls(before)? == count_write_calls(now)?
-    } else {
-        before.unsigned(CHANGES)? == now.unsigned(CHANGES)?
-    };
+    let is_unchanged = WriteCounters::from_snapshot(before).is_unchanged_in(now)?;
 
     // Only primaries count, because a full sync advances the offset of a replica without raising its number of changes.
     let has_advanced =

@@ -22,7 +22,12 @@ impl Position {
 
     /// Whether a promoted node got the writes up to this position; `None` if its replication ids do not show that.
     pub(super) fn was_reached_by(&self, promoted: &Member, writes: &ClientWrites) -> Option<bool> {
-        Some(promoted.measure_missing(&self.replid, writes.find_last_write(&self.replid, self.offset))? == 0)
+        Some(self.measure_missing(promoted, writes)? == 0)
+    }
+
+    /// How many bytes a node lacks, up to the last write before this position; `None` if its replication ids do not show that.
+    pub(super) fn measure_missing(&self, node: &Member, writes: &ClientWrites) -> Option<u64> {
+        node.measure_missing(&self.replid, writes.find_last_write(&self.replid, self.offset))
     }
 
     /// Whether a restarted primary has loaded an RDB file with the writes up to this position.

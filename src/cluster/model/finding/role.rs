@@ -78,8 +78,8 @@ pub const MISSED_SLOT_MOVE: &str = "MISSED_SLOT_MOVE";
 /// The role of the node that a finding is about, by default the first of its subject.
 pub const NODE: &str = "NODE";
 
-/// The role of nodes whose keys are saved, but left out of the general restore step, because the finding has its own step for these
-/// keys.
+/// The role of nodes whose keys are saved, but left out of the general restore step, because the cluster has all their writes, or
+/// because the finding has its own step for these keys.
 pub const NOT_RESTORED: &str = "NOT_RESTORED";
 
 /// The role of stopped nodes that no step starts, because other nodes could then delete newer keys.

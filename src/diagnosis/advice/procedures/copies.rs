@@ -85,7 +85,7 @@ pub(super) fn restore(call: &Call<'_>) -> Finding {
     let target = call.nodes(0).into_iter().find(|node| progress.is_running(node, view));
 
     let mut filed = list_offered(call, &progress.files);
-    filed.extend(call.nodes(1));
+    filed.extend(call.nodes(1).into_iter().filter(|node| !call.has_role(node, role::NOT_RESTORED)));
 
     // If a node has both a file from `repair save` and a copy of its own files, only the first is offered, because it is newer. A node that
     // has lost keys is the exception.

@@ -6,6 +6,7 @@ pub(super) mod disks;
 pub(super) mod hidden_winners;
 mod losses;
 pub(super) mod recovery;
+mod restores;
 pub(super) mod rivals;
 mod stakes;
 
@@ -19,7 +20,7 @@ use crate::checks::node_states::{
     with_failed_starts,
 };
 use crate::checks::prelude::*;
-use disks::{has_failed_to_save, with_failing_disks};
+use disks::with_failing_disks;
 use hidden_winners::{has_hidden_winner, list_losers, would_displace_at_start};
 use losses::{
     find_serving_node, has_missed_loss_of_slots, has_seen_evidence, judge_replica, lists_lost_slots,
@@ -178,7 +179,7 @@ pub(in crate::checks) fn has_stray_copy(view: &ClusterView, replica: &Member) ->
 /// them.
 fn judge_save(context: &Context<'_>, node: &Member) -> (Vec<&'static str>, String) {
     let mut roles = vec![role::UNSAVED];
-    if has_stopped_before_aof_of_primary(context, node) {
+    if restores::is_restore_useless(context, node) {
         roles.push(role::NOT_RESTORED);
     }
     if judge_last_copy(context, node) == LastCopy::Unknown {
@@ -190,27 +191,6 @@ fn judge_save(context: &Context<'_>, node: &Member) -> (Vec<&'static str>, Strin
         roles.push(role::MISSED_DELETION);
     }
     (roles, stakes::describe_stakes(context, node))
-}
-
-/// Whether a stopped replica has no write that the AOF of its stopped primary lacks, because that primary went on working after it. The files
-/// of such a replica are copied only in case the AOF does not load, which `data_lost` then reports.
-fn has_stopped_before_aof_of_primary(context: &Context<'_>, replica: &Member) -> bool {
-    /// Seconds by which the primary must have outlived the next poll. With `appendfsync everysec`, an AOF can lack two seconds of writes.
-    const MIN_LEAD: f64 = 3.0;
-
-    let Some(primary) = context.view.primary_of(replica) else { return false };
-    if !is_started_later(context, replica) || judge_last_copy(context, replica) != LastCopy::No {
-        return false;
-    }
-    if persistence_at_failure(context, primary) != Some(Persistence::EveryWrite)
-        || has_failed_to_save(context, primary)
-    {
-        return false;
-    }
-
-    let silences =
-        seconds_since_last_reply(context, replica.id).zip(seconds_since_last_reply(context, primary.id));
-    silences.is_some_and(|(own, of_primary)| own - of_primary >= context.interval.as_secs_f64() + MIN_LEAD)
 }
 
 fn has_lost_keys(context: &Context<'_>, node: &Member) -> bool {

@@ -150,6 +150,11 @@ pub(in crate::checks) fn absence(context: &Context<'_>, id: NodeId) -> Remembere
     remember(context, context.history.absences.get(&id).map(|absence| (*absence, context.view.polled_at)))
 }
 
+/// Whether the replies prove that the shard of a node has all writes of that node, although the node does not receive its writes.
+pub(in crate::checks) fn has_spare_copy(context: &Context<'_>, id: NodeId) -> bool {
+    context.history.spare_copies.contains_key(&id)
+}
+
 /// Lists the nodes that have kept keys from their time as replicas, in slots that their primaries have lost.
 pub(in crate::checks) fn list_kept_keys<'a>(context: &Context<'a>) -> &'a BTreeMap<NodeId, KeptKeys> {
     &context.history.kept_keys

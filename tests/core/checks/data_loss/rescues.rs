@@ -2,6 +2,7 @@
 //! was merely away is not rescued, however many keys clients have deleted meanwhile.
 
 mod decisions;
+mod offers;
 
 use rce_diagnosis::advice::find_marked_steps;
 use rce_diagnosis::operations::holds::check_release;

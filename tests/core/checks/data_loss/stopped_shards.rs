@@ -138,6 +138,21 @@ fn replica_that_stopped_before_a_primary_with_an_aof_is_copied_and_not_offered_f
 }
 
 #[test]
+fn offer_for_the_replica_of_a_stopped_primary_states_what_the_files_of_that_primary_lack() {
+    let with_aof = on_all(with_rdb_files(), |it, name| it.info(name, "aof_enabled", "1"));
+    let cases = [
+        (with_rdb_files(), "Its primary was last seen with a file of 08:43:20 UTC"),
+        (with_aof, "Its primary has an AOF, which can lack only its last writes"),
+    ];
+
+    for (cluster, figures) in cases {
+        let decision = play(cluster, &[KillBoth]).shown_steps(CHECK).pop().unwrap();
+
+        assert!(decision.contains(figures), "{decision}");
+    }
+}
+
+#[test]
 fn disks_get_free_space_before_a_choice_that_starts_a_node() {
     let with_failed_save = |name| with_rdb_files().info(name, "rdb_last_bgsave_status", "err");
     let cases = [
@@ -188,8 +203,8 @@ fn primary_starts_without_a_choice_if_it_was_seen_to_save_after_its_replica_had_
     let unlinked = play(with_rdb_files(), &[Unlink, Save("m1"), Kill("m1")]);
     let silent = play(with_rdb_files(), &[Freeze, Wait, Save("m1"), Kill("m1")]);
 
-    assert_eq!(list_actions(&stopped), ["Copy m1", "Start m1", "Start r1", "Decide r1"]);
-    assert_eq!(list_actions(&unlinked), ["Save r1", "Copy m1", "Start m1", "Decide r1"]);
+    assert_eq!(list_actions(&stopped), ["Copy m1", "Start m1", "Start r1"]);
+    assert_eq!(list_actions(&unlinked), ["Save r1", "Copy m1", "Start m1"]);
     assert_eq!(list_actions(&silent), ["Copy m1", "Start m1"]);
 }
 

@@ -59,9 +59,9 @@ fn render_list(incident: &Incident, steps: &[&FollowUp], now: Now) -> Markup {
             @for step in steps {
                 li.quiet[step.is_done] {
                     @if step.is_done { b { (NOTHING_LEFT) } " " }
-                    @if step.is_restore() { b { "Your decision: " } }
+                    @else if step.is_restore() { b { "Your decision: " } }
                     bdi { (step.text) } " " span.quiet { "(" (describe_origin(incident, step, now.wall_clock)) ")" }
-                    @if step.is_restore() {
+                    @if step.is_restore() && !step.is_done {
                         p.bad { "This step was last offered " (render_time_ago(step.at, now)) ". " (RESTORE_WARNING) }
                     }
                     @if !step.is_done {

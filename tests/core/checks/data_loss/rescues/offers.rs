@@ -1,0 +1,167 @@
+//! A restore is offered only while a copy may have writes that the cluster lacks.
+
+use rce_diagnosis::operations::rejoin::find_primary_with_all_writes;
+use rce_output::status;
+
+use super::{
+    Change, NEW_HISTORY, OLD_HISTORY, START, filled, fork, is_rescued, restart, run, take_slots, with_history,
+};
+use crate::checks::incidents::to_status;
+use crate::checks::timeline::{Timeline, failed};
+use crate::common::html_page::Page;
+use crate::common::scenario::{CheckedPoll, analyze};
+use crate::common::simulated_cluster::{Cluster, Link};
+
+const CHANGES: &str = "rdb_changes_since_last_save";
+
+/// The bytes of one ping in the replication stream.
+const PING: u64 = 14;
+
+fn healthy() -> Cluster {
+    with_history(filled(1, false), &["m1", "r1"], OLD_HISTORY).info("m1", CHANGES, "77")
+}
+
+/// An exporter that has seen clients write to the first primary, and its replica receive these writes.
+fn watch_writes() -> Timeline {
+    let mut timeline = Timeline::new();
+    timeline.poll(&healthy().info("m1", CHANGES, "7").offset("m1", START - 900).offset("r1", START - 900), 1);
+    timeline.poll(&healthy(), 2);
+    timeline
+}
+
+/// The first primary is silent, and its replica has taken over.
+fn silent() -> Cluster {
+    fork(failed(healthy(), "m1").black_hole("m1").promote("r1"), "r1")
+}
+
+/// The first primary is back as a replica, has sent three pings meanwhile, and waits for a full sync.
+fn waiting() -> Cluster {
+    fork(healthy().promote("r1"), "r1").link("m1", Link::NeverUp).offset("m1", START + 3 * PING)
+}
+
+fn sync(cluster: Cluster) -> Cluster {
+    let cluster = cluster.link("m1", Link::Up).offset("m1", START).info("m1", "master_replid", NEW_HISTORY);
+    cluster.info("m1", "master_replid2", &"0".repeat(40)).info("m1", "second_repl_offset", "-1")
+}
+
+fn write(cluster: Cluster) -> Cluster {
+    cluster.info("m1", CHANGES, "78")
+}
+
+/// The first primary has restarted from an RDB file with the writes up to this offset.
+fn load(cluster: Cluster, offset: u64) -> Cluster {
+    let cluster = restart(cluster, "m1", 1000).info("m1", "master_replid", &"3".repeat(40));
+    let cluster = cluster.info("m1", "master_replid2", OLD_HISTORY).offset("m1", offset);
+    cluster.info("m1", "second_repl_offset", &(offset + 1).to_string())
+}
+
+/// The first primary is cut off, and its replica has taken over.
+fn split(state: &str) -> Cluster {
+    let cluster = fork(healthy(), "r1").split(&["m1"]).claims("r1", 0..=5460);
+    cluster.cluster_info("m1", "cluster_state", state)
+}
+
+fn read_cluster_page(checked: &CheckedPoll) -> String {
+    status::render_cluster_page(&to_status(checked))
+}
+
+fn has_offer(checked: &CheckedPoll) -> bool {
+    let page = Page::read(&read_cluster_page(checked));
+    page.id("remaining").is_some_and(|section| section.text.contains("repair restore"))
+}
+
+#[test]
+fn offer_ends_when_a_silent_primary_returns_without_writes_of_its_own() {
+    // What the primary has done, whether the offer stays, and the change.
+    let returns: [(&str, bool, Change); 10] = [
+        ("pings", false, |it| it),
+        ("a write", true, write),
+        ("replicated writes and a ping", false, |it| write(it).offset("m1", START + PING)),
+        ("pings, and a sync between two polls", false, sync),
+        ("a write, and a sync between two polls", true, |it| sync(write(it))),
+        ("a start from an older file", false, |it| load(it, START - 900)),
+        ("a start from a newer file", true, |it| load(it, START + 900)),
+        ("a start from an AOF", true, |it| load(it, START - 900).info("m1", "aof_enabled", "1")),
+        ("pings, and a flush of its successor", true, |it| run(it, "r1", "flushall")),
+        ("pings, and its shard has lost slots", true, take_slots),
+    ];
+
+    for (what, stays, change) in returns {
+        let mut timeline = watch_writes();
+        assert!(is_rescued(&timeline.poll(&silent(), 16), "node_failed"), "{what}");
+
+        timeline.poll(&change(waiting()), 1);
+        let synced = timeline.poll(&sync(change(waiting())), 4);
+
+        assert_eq!(has_offer(&synced), stays, "{what}");
+    }
+}
+
+#[test]
+fn record_shows_no_work_and_no_warning_after_the_offer_has_ended() {
+    let mut timeline = watch_writes();
+    timeline.poll(&silent(), 40);
+    let released = waiting().setting("r1", "repl-diskless-sync-delay", "5");
+    timeline.poll(&released, 1);
+    timeline.poll(&sync(released.clone()), 40);
+
+    timeline.restart(5);
+    let checked = timeline.poll(&sync(released), 2);
+
+    assert!(!read_cluster_page(&checked).contains("may remain"));
+    let record = status::render_incident_page(&to_status(&checked), &checked.0.incidents[0]);
+    let steps = Page::read(&record).id("follow-ups").unwrap().text.clone();
+    assert!(steps.contains("Nothing is left to do. Decide whether to restore"), "{steps}");
+    assert!(!steps.contains("repair restore") && !steps.contains("restore only once"), "{steps}");
+}
+
+#[test]
+fn second_absence_without_writes_does_not_end_the_offer_of_the_first() {
+    let mut timeline = watch_writes();
+    let synced = sync(write(waiting()));
+    timeline.poll(&silent(), 5);
+    timeline.poll(&synced, 2);
+
+    timeline.poll(&failed(synced.clone(), "m1").black_hole("m1"), 5);
+
+    assert!(has_offer(&timeline.poll(&synced, 4)));
+}
+
+#[test]
+fn older_file_does_not_end_the_offer_of_keys_that_were_saved_from_memory() {
+    let mut timeline = watch_writes();
+    timeline.poll(&write(split("ok")).offset("m1", START + 900), 5);
+
+    let restarted = load(waiting(), START - 900);
+    timeline.poll(&restarted, 1);
+
+    assert!(has_offer(&timeline.poll(&sync(restarted), 4)));
+}
+
+#[test]
+fn rejoin_sets_a_file_aside_if_its_node_is_ahead_by_less_than_a_write() {
+    let is_set_aside = [PING, 2 * PING].map(|lead| {
+        let cluster = waiting().offset("m1", START + lead);
+        find_primary_with_all_writes(&analyze(&cluster).0.view, cluster.id("m1")).is_some()
+    });
+
+    assert_eq!(is_set_aside, [true, false]);
+}
+
+#[test]
+fn offer_for_a_node_that_is_away_states_what_is_known_of_its_writes() {
+    let lagged = silent().info("r1", "second_repl_offset", &(START - 499).to_string());
+    let cases = [
+        (silent(), "no writes of its own at 08:53:35 UTC. Later writes are unknown."),
+        (lagged, "up to 500 B of writes of its own at 08:53:35 UTC. Later writes are unknown."),
+    ];
+
+    for (cluster, figures) in cases {
+        let mut timeline = watch_writes();
+        timeline.poll(&silent(), 1);
+
+        let decision = timeline.poll(&cluster, 2).shown_steps("node_failed").pop().unwrap();
+
+        assert!(decision.contains(figures), "{decision}");
+    }
+}
