@@ -126,12 +126,27 @@ impl Service {
 
     /// Finds the service by the domain of a host name.
     pub fn find_by_host(host: &str) -> Option<&'static Self> {
+        let domain = Self::find_domain(host)?;
+        SERVICES.into_iter().find(|service| service.domains.contains(&domain))
+    }
+
+    /// Finds the first of the [`Self::domains`] of all services that fits a host name.
+    pub fn find_domain(host: &str) -> Option<&'static str> {
         let host = host.to_ascii_lowercase();
         let matches = |domain: &&str| match domain.split_once('*') {
             Some((before, end)) => host.strip_suffix(end).is_some_and(|start| start.contains(before)),
             None => host.ends_with(domain),
         };
-        SERVICES.into_iter().find(|service| service.domains.iter().any(matches))
+        SERVICES.into_iter().flat_map(|service| service.domains).copied().find(matches)
+    }
+
+    /// Finds the service that names itself in the field `os` of INFO.
+    pub fn find_by_os(os: &str) -> Option<&'static Self> {
+        match os {
+            "Amazon ElastiCache" => Self::find("elasticache"),
+            "Amazon MemoryDB" => Self::find("memorydb"),
+            _ => None,
+        }
     }
 }
 

@@ -1,233 +1,259 @@
 //! Anonymises captures: replaces addresses, ids and names of users, each by the same substitute everywhere, so that the checks give the
 //! same results.
+//!
+//! A host can be called `db0` or `master`, and replies have these words with another meaning. So each reply is read by its format, and
+//! names of fields, flags and values of settings are never replaced.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::net::IpAddr;
+mod substitutes;
+
+use std::collections::BTreeSet;
 use std::sync::Arc;
+
+use itertools::Itertools;
 
 use super::meta::ClientError;
 use rce_cluster::commands::{CommandId, Replies};
 use rce_cluster::model::address::{Address, Target};
-use rce_cluster::model::errors::{QueryError, find_denied_user};
+use rce_cluster::model::errors::{QueryError, find_denied_user, released_texts};
 use rce_cluster::model::info::sub_value;
 use rce_cluster::model::reply::Reply;
+use rce_cluster::model::service::Service;
+use substitutes::Substitutes;
 
-/// Number of hexadecimal digits in node, shard, run and replication ids.
-const ID_DIGITS: usize = 40;
+/// The settings whose value is a host.
+const HOST_SETTINGS: [&str; 3] =
+    ["cluster-announce-ip", "cluster-announce-client-ipv4", "cluster-announce-client-ipv6"];
 
-/// Lines of INFO about the machine; they are removed.
-const PRIVATE_LINES: [&str; 3] = ["executable:", "config_file:", "os:"];
-
-/// Line of INFO with the availability zone. Its name is private, but checks need to know which nodes share a zone.
-const ZONE_LINE: &str = "availability_zone:";
-
-/// Substitutes for hosts, ids, zones and users.
-#[derive(Debug, Default)]
+/// Replaces the private names in the replies of one cluster.
+#[derive(Debug)]
 pub struct Anonymiser {
-    hosts: BTreeMap<String, String>,
-    ids: BTreeMap<Vec<u8>, String>,
-    zones: BTreeMap<String, usize>,
-    users: BTreeMap<Vec<u8>, usize>,
+    substitutes: Substitutes,
 }
 
 impl Anonymiser {
-    /// Chooses a substitute for every host in the replies.
+    /// Chooses a substitute for every host and every node id in the replies.
     pub fn from_replies(replies: &[Replies]) -> Self {
         let mut hosts = BTreeSet::new();
-        for replies in replies {
-            hosts.extend(replies.target.host().map(str::to_owned));
-            for command in [CommandId::ClusterNodes, CommandId::Info] {
-                let text =
-                    replies.reply_to(command).and_then(|reply| reply.reply.bytes()).unwrap_or_default();
-                let text = String::from_utf8_lossy(text);
-                hosts.extend(text.lines().flat_map(find_hosts));
-            }
-            hosts.extend(find_announced_hosts(replies));
-        }
-        hosts.remove("");
+        let mut listed_nodes = BTreeSet::new();
+        for node in replies {
+            let read = |command| node.reply_to(command).map(|found| &*found.reply);
+            let read_text =
+                |command| String::from_utf8_lossy(read(command).and_then(Reply::bytes).unwrap_or_default());
 
-        let mut anonymiser = Self::default();
-        for (n, host) in (1..).zip(hosts) {
-            let new_host = match host.parse::<IpAddr>() {
-                // Checks about hosts ignore loopback addresses, so a loopback address is replaced by another one. IPv6 has only one such
-                // address.
-                Ok(IpAddr::V4(ip)) if ip.is_loopback() => format!("127.1.{}.{}", n / 256, n % 256),
-                Ok(IpAddr::V6(ip)) if ip.is_loopback() => host.clone(),
-                Ok(IpAddr::V4(_)) => format!("10.0.{}.{}", n / 256, n % 256),
-                Ok(IpAddr::V6(_)) => format!("fd00::{n:x}"),
-                Err(_) => format!("host-{n}.example"),
-            };
-            anonymiser.hosts.insert(host, new_host);
+            hosts.extend(node.target.host().map(str::to_owned));
+            hosts.extend(read_text(CommandId::Info).lines().filter_map(find_info_host).map(str::to_owned));
+            for (name, value) in read(CommandId::ConfigGet).into_iter().flat_map(Reply::pairs) {
+                if HOST_SETTINGS.contains(&name) {
+                    hosts.extend(value.text().map(str::to_owned));
+                }
+            }
+
+            // All tables list nearly the same nodes, so each pair of id and address is taken apart only once.
+            for row in read_text(CommandId::ClusterNodes).lines().filter_map(RowColumns::split) {
+                if !listed_nodes.contains(row.id_and_address) {
+                    listed_nodes.insert(row.id_and_address.to_owned());
+                }
+            }
         }
-        anonymiser
+
+        let mut node_ids = BTreeSet::new();
+        for (id, address) in listed_nodes.iter().filter_map(|node| node.split_once(' ')) {
+            let address = AddressColumn::split(address);
+            hosts.extend([address.host, address.hostname].map(str::to_owned));
+            node_ids.insert(id);
+        }
+        Self { substitutes: Substitutes::new(&hosts, &node_ids) }
     }
 
     /// Replaces hosts, ids, zones and users in the replies.
     pub fn anonymise(&mut self, replies: &mut [Replies]) {
-        for replies in replies {
-            if let Target::Tcp(address) = &replies.target {
-                let host = self.hosts.get(&*address.host).map_or(&*address.host, String::as_str);
-                replies.target = Target::Tcp(Address::new(host, address.port));
-            } else {
-                replies.target = Target::Unix("/anonymised".into());
-            }
+        for node in replies {
+            node.target = match &node.target {
+                Target::Tcp(Address { host, port }) => {
+                    Target::Tcp(Address::new(self.substitutes.replace_host(host), *port))
+                }
+                Target::Unix(path) => Target::Unix(self.substitutes.replace_socket(path)),
+            };
 
             // The text of an error can contain host names, so it is removed. A timeout has no such text.
-            if let Some(error) = &mut replies.error
+            if let Some(error) = &mut node.error
                 && !matches!(error, QueryError::Timeout { .. })
             {
-                *error = ClientError::from_query_error(error, None)
-                    .without_texts()
-                    .to_query_error(replies.duration);
+                node.error_cause = Some(released_texts::find_cause(error, node.error_cause));
+                *error =
+                    ClientError::from_query_error(error, None).without_texts().to_query_error(node.duration);
             }
 
             // Names of keys are private, and the checks do not need them.
-            replies.command_replies.retain(|reply| reply.command != CommandId::HotKeys);
-            for command_reply in &mut replies.command_replies {
-                command_reply.reply = Arc::new(match &*command_reply.reply {
-                    Reply::Array(names) if command_reply.command == CommandId::AclUsers => {
-                        self.anonymise_users(names)
-                    }
-                    reply => self.anonymise_reply(reply),
-                });
+            node.command_replies.retain(|reply| reply.command != CommandId::HotKeys);
+            for found in &mut node.command_replies {
+                self.anonymise_reply(found.command, Arc::make_mut(&mut found.reply));
             }
         }
     }
 
-    /// Replaces the names in the reply to ACL USERS.
-    fn anonymise_users(&mut self, names: &[Reply]) -> Reply {
-        let names = names.iter().filter_map(Reply::bytes).map(|name| self.replace_user(name));
-        Reply::Array(names.map(|name| Reply::Bulk(name.into_bytes())).collect())
+    fn anonymise_reply(&mut self, command: CommandId, reply: &mut Reply) {
+        match reply {
+            Reply::Error { code, text } => *text = self.anonymise_error(code, text),
+            Reply::Array(settings) if command == CommandId::ConfigGet => self.anonymise_settings(settings),
+            Reply::Array(items) => {
+                for item in items {
+                    self.anonymise_reply(command, item);
+                }
+            }
+            // A cluster of 200 nodes has a million values about its links, and only the ids among them are private.
+            Reply::Bulk(bytes) if command == CommandId::ClusterLinks && !substitutes::is_id(bytes) => {}
+            Reply::Bulk(bytes) => {
+                *bytes = self.anonymise_text(command, &String::from_utf8_lossy(bytes)).into_bytes();
+            }
+            Reply::Status(_) | Reply::Int(_) | Reply::Nil => {}
+        }
     }
 
-    /// Returns the substitute for a user name. `default` is not replaced: every server has that user, and some managed services are
-    /// recognised by the commands that they refuse to it.
-    fn replace_user(&mut self, name: &[u8]) -> String {
-        if name == b"default" {
-            return "default".to_owned();
+    fn anonymise_text(&mut self, command: CommandId, text: &str) -> String {
+        match command {
+            CommandId::ClusterNodes => self.anonymise_table(text),
+            CommandId::Info | CommandId::ClusterInfo | CommandId::CommandStats | CommandId::LatencyStats => {
+                self.anonymise_fields(text)
+            }
+            CommandId::ClusterLinks => self.substitutes.replace_id(text).to_owned(),
+            CommandId::AclUsers => self.substitutes.replace_user(text),
+            _ => self.substitutes.replace_in_text(text),
         }
-        let next = self.users.len() + 1;
-        format!("user-{}", self.users.entry(name.to_vec()).or_insert(next))
     }
 
     fn anonymise_error(&mut self, code: &str, text: &str) -> String {
-        let text = match find_denied_user(&format!("{code} {text}")) {
-            Some(user) => text.replacen(
-                &format!("User {user}"),
-                &format!("User {}", self.replace_user(user.as_bytes())),
-                1,
-            ),
-            None => text.to_owned(),
-        };
-        self.anonymise_text(&text)
+        let line = format!("{code} {text}");
+        let Some(user) = find_denied_user(&line) else { return self.substitutes.replace_in_text(text) };
+
+        // The rest of this error names only the command.
+        let substitute = self.substitutes.replace_user(user);
+        text.replacen(&format!("User {user}"), &format!("User {substitute}"), 1)
     }
 
-    fn anonymise_reply(&mut self, reply: &Reply) -> Reply {
-        match reply {
-            Reply::Bulk(bytes) => {
-                Reply::Bulk(self.anonymise_text(&String::from_utf8_lossy(bytes)).into_bytes())
+    fn anonymise_settings(&self, settings: &mut [Reply]) {
+        for [name, value] in settings.as_chunks_mut::<2>().0 {
+            if name.text().is_some_and(|name| HOST_SETTINGS.contains(&name)) {
+                *value = Reply::Bulk(self.substitutes.replace_host(value.text().unwrap_or_default()).into());
             }
-            Reply::Error { code, text } => {
-                Reply::Error { code: code.clone(), text: self.anonymise_error(code, text) }
-            }
-            Reply::Array(items) => {
-                Reply::Array(items.iter().map(|item| self.anonymise_reply(item)).collect())
-            }
-            other => other.clone(),
         }
     }
 
-    fn anonymise_text(&mut self, text: &str) -> String {
-        let mut kept = String::with_capacity(text.len());
+    /// Anonymises the reply to CLUSTER NODES.
+    fn anonymise_table(&mut self, table: &str) -> String {
+        let mut out = String::with_capacity(table.len());
+        for line in table.split_inclusive('\n') {
+            match RowColumns::split(line) {
+                Some(row) => self.write_row(&mut out, &row),
+                None => out += &self.substitutes.replace_in_text(line),
+            }
+        }
+        out
+    }
+
+    fn write_row(&mut self, out: &mut String, row: &RowColumns<'_>) {
+        let address = AddressColumn::split(row.address);
+        out.push_str(self.substitutes.replace_id(row.id));
+        out.extend([" ", self.substitutes.replace_host(address.host), address.ports]);
+        if !address.hostname.is_empty() {
+            out.extend([",", self.substitutes.replace_host(address.hostname)]);
+        }
+
+        out.extend([" ", row.flags, " ", self.substitutes.replace_id(row.primary), " "]);
+        let has_open_slots = row.rest.trim_end().ends_with(']');
+        if has_open_slots {
+            out.push_str(&self.substitutes.replace_ids(row.rest));
+        } else {
+            out.push_str(row.rest);
+        }
+    }
+
+    /// Anonymises a reply with lines of the form `name:value`, such as INFO.
+    fn anonymise_fields(&mut self, text: &str) -> String {
+        let mut out = String::with_capacity(text.len());
         for line in text.split_inclusive('\n') {
             let (content, end) = line.split_at(line.trim_end().len());
-            if !PRIVATE_LINES.iter().any(|private| line.starts_with(private)) {
-                kept.extend([&self.anonymise_line(content), end]);
+            let Some((name, value)) = content.split_once(':') else {
+                out += line;
+                continue;
+            };
+
+            if let Some(value) = self.anonymise_field(name, value) {
+                out.extend([name, ":", &value, end]);
             }
-        }
-        let text = self.replace_ids(&kept);
-        self.replace_hosts(&text)
-    }
-
-    /// Replaces the name of an availability zone, and removes the addresses and socket paths of a listener:
-    /// `listener0:name=tcp,bind=10.0.0.1,port=6379`.
-    fn anonymise_line(&mut self, line: &str) -> String {
-        if line.starts_with("listener") {
-            return line.split(',').filter(|part| !part.starts_with("bind=")).collect::<Vec<_>>().join(",");
-        }
-        let Some(zone) = line.strip_prefix(ZONE_LINE).filter(|zone| !zone.is_empty()) else {
-            return line.to_owned();
-        };
-        let next = self.zones.len() + 1;
-        format!("{ZONE_LINE}zone-{}", self.zones.entry(zone.to_owned()).or_insert(next))
-    }
-
-    fn replace_hosts(&self, mut rest: &str) -> String {
-        let mut out = String::with_capacity(rest.len());
-        while let Some(next) = rest.chars().next() {
-            // The hosts are sorted, so the last match is the longest. Example: 10.0.0.12 also begins with 10.0.0.1.
-            let found = self.hosts.iter().rfind(|(host, _)| rest.starts_with(*host));
-            let (part, more) = rest.split_at(found.map_or(next.len_utf8(), |(host, _)| host.len()));
-            out.push_str(found.map_or(part, |(_, substitute)| substitute));
-            rest = more;
         }
         out
     }
 
-    fn replace_ids(&mut self, text: &str) -> String {
-        let mut out = String::with_capacity(text.len());
-        for word in text.split_inclusive(|c: char| !c.is_ascii_alphanumeric()) {
-            let (id, end) = word.split_at(word.trim_end_matches(|c: char| !c.is_ascii_alphanumeric()).len());
-            // An id of 40 zeros means that there is no id, so it is not replaced.
-            if is_id(id) && id.bytes().any(|c| c != b'0') {
-                let n = self.ids.len() + 1;
-                out.push_str(self.ids.entry(id.into()).or_insert_with(|| format!("{n:040x}")));
-            } else {
-                out.push_str(id);
+    /// Returns the anonymised value of a field; `None` if the field is left out.
+    fn anonymise_field(&mut self, name: &str, value: &str) -> Option<String> {
+        match name {
+            "executable" | "config_file" => None,
+            "os" => Service::find_by_os(value).map(|_| value.to_owned()),
+            "availability_zone" => Some(self.substitutes.replace_zone(value)),
+            "master_host" => Some(self.substitutes.replace_host(value).to_owned()),
+            _ if name.starts_with("slave") || name.starts_with("listener") => {
+                Some(value.split(',').filter_map(|part| self.anonymise_part(part)).join(","))
             }
-            out.push_str(end);
+            _ => Some(self.substitutes.replace_in_text(value)),
         }
-        out
+    }
+
+    /// Anonymises a part of a line such as `slave0:ip=10.0.0.2,port=6379` or `listener0:name=tcp,bind=10.0.0.1,port=6379`. Checks compare a
+    /// bound address only with the hosts of nodes, so other addresses and the paths of sockets are left out.
+    fn anonymise_part(&mut self, part: &str) -> Option<String> {
+        match part.split_once('=') {
+            Some(("ip", host)) => Some(format!("ip={}", self.substitutes.replace_host(host))),
+            Some(("bind", host)) => Some(format!("bind={}", self.substitutes.find_host(host)?)),
+            _ => Some(self.substitutes.replace_in_text(part)),
+        }
     }
 }
 
-fn is_id(word: &str) -> bool {
-    word.len() == ID_DIGITS && word.bytes().all(|c| c.is_ascii_hexdigit())
+/// Finds the host of a primary or of a replica in a line of INFO.
+fn find_info_host(line: &str) -> Option<&str> {
+    match line.trim_end().split_once(':')? {
+        ("master_host", host) => Some(host),
+        (name, value) if name.starts_with("slave") => sub_value(value, "ip"),
+        _ => None,
+    }
 }
 
-/// Finds the addresses in the `cluster-announce-…` settings of a node. They are searched separately because CLUSTER NODES shows only one of
-/// them.
-fn find_announced_hosts(replies: &Replies) -> Vec<String> {
-    const SETTINGS: [&[u8]; 3] =
-        [b"cluster-announce-ip", b"cluster-announce-client-ipv4", b"cluster-announce-client-ipv6"];
-    let Some(Reply::Array(settings)) = replies.reply_to(CommandId::ConfigGet).map(|it| &*it.reply) else {
-        return Vec::new();
-    };
-    let announced =
-        settings.chunks_exact(2).filter(|pair| pair[0].bytes().is_some_and(|name| SETTINGS.contains(&name)));
-    announced.filter_map(|pair| Some(pair[1].text()?.to_string())).collect()
+/// The columns of a line of CLUSTER NODES.
+struct RowColumns<'a> {
+    id: &'a str,
+    address: &'a str,
+    /// The first two columns, with the space between them.
+    id_and_address: &'a str,
+    flags: &'a str,
+    primary: &'a str,
+    /// The times, the epoch, the state of the link and the slots.
+    rest: &'a str,
 }
 
-/// Finds the hosts in a line of CLUSTER NODES or INFO.
-fn find_hosts(line: &str) -> Vec<String> {
-    let mut hosts = Vec::new();
-    let mut columns = line.split(' ');
-    if columns.next().is_some_and(is_id)
-        && let Some(address) = columns.next()
-    {
-        let (endpoint, name) = address.split_once(',').unwrap_or((address, ""));
-        let endpoint = endpoint.split('@').next().unwrap_or_default();
-        hosts.push(endpoint.rsplit_once(':').map_or("", |(host, _)| host).to_owned());
-        hosts.push(name.split(',').next().unwrap_or_default().to_owned());
+impl<'a> RowColumns<'a> {
+    fn split(line: &'a str) -> Option<Self> {
+        let (id, address, flags, primary, rest) = line.splitn(5, ' ').collect_tuple()?;
+        let id_and_address = line.get(..id.len() + 1 + address.len())?;
+        Some(Self { id, address, id_and_address, flags, primary, rest })
     }
+}
 
-    if let Some((key, value)) = line.split_once(':') {
-        if key == "master_host" {
-            hosts.push(value.trim_end().to_owned());
-        }
-        if key.starts_with("slave") {
-            hosts.extend(sub_value(value, "ip").map(str::to_owned));
-        }
+/// The parts of `10.0.0.1:6379@16379,redis-0`. Further parts, such as `nodename=orders`, are left out, because no check reads them.
+struct AddressColumn<'a> {
+    host: &'a str,
+    /// The ports, with the colon before them.
+    ports: &'a str,
+    /// Empty if the node announces no host name.
+    hostname: &'a str,
+}
+
+impl<'a> AddressColumn<'a> {
+    fn split(column: &'a str) -> Self {
+        let mut parts = column.split(',');
+        let endpoint = parts.next().unwrap_or_default();
+        let hostname = parts.next().filter(|name| !name.contains('=')).unwrap_or_default();
+        let (host, ports) = endpoint.split_at(endpoint.rfind(':').unwrap_or(endpoint.len()));
+        Self { host, ports, hostname }
     }
-    hosts
 }

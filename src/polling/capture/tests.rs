@@ -278,3 +278,26 @@ fn anonymises_announced_addresses_that_no_node_table_has() {
 
     assert_eq!(*replies[0].reply, settings("fd00::1"));
 }
+
+#[test]
+fn anonymises_whole_hosts_in_fields_that_it_does_not_know() {
+    let info = "master_host:redis-1\r\nslave0:ip=master,port=1\r\nslave1:ip=2001:db8::7,port=1\r\nrole:master\r\n\
+        future:redis-1, redis-12, master:6379, [2001:db8::7]:1, peer:redis-1:1 or redis-1.\r\n";
+
+    let replies = anonymised([(CommandId::Info, Reply::Bulk(info.into()))]);
+
+    let expected = "master_host:host-3.example\r\nslave0:ip=host-2.example,port=1\r\nslave1:ip=fd00::1,port=1\r\n\
+        role:master\r\nfuture:host-3.example, redis-12, host-2.example:6379, [fd00::1]:1, peer:host-3.example:1 or \
+        host-3.example.\r\n";
+    assert_eq!(replies[0].reply.text(), Some(expected));
+}
+
+#[test]
+fn anonymised_sockets_stay_different() {
+    let mut nodes =
+        ["/run/a.sock", "/run/b.sock"].map(|path| Replies::new(Target::Unix(path.into()), MonotonicTime(1)));
+
+    Anonymiser::from_replies(&nodes).anonymise(&mut nodes);
+
+    assert_eq!(nodes.map(|node| node.target.to_string()), ["unix:///socket-1", "unix:///socket-2"]);
+}

@@ -1,5 +1,6 @@
 //! Property tests: slot sets, printing and parsing of CLUSTER NODES, results of whole polls, check results.
 
+mod anonymised;
 mod checks;
 mod maintenance;
 mod polls;

@@ -54,13 +54,16 @@ fn recognise_service(snapshot: &NodeSnapshot) -> Option<&'static Service> {
         return Some(service);
     }
 
-    match snapshot.text("os") {
-        Some("Amazon ElastiCache") => Service::find("elasticache"),
-        Some("Amazon MemoryDB") => Service::find("memorydb"),
-        _ if snapshot.text("dragonfly_version").is_some() => Service::find("dragonfly"),
-        _ if is_like_memorystore(snapshot) => Service::find("memorystore"),
-        _ => None,
+    if let Some(service) = snapshot.text("os").and_then(Service::find_by_os) {
+        return Some(service);
     }
+    if snapshot.text("dragonfly_version").is_some() {
+        return Service::find("dragonfly");
+    }
+    if is_like_memorystore(snapshot) {
+        return Service::find("memorystore");
+    }
+    None
 }
 
 /// Whether a node looks like Google Memorystore: it has a port in the range of that service, and refuses CONFIG GET to the user

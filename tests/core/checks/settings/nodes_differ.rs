@@ -226,7 +226,7 @@ fn anonymised_capture_has_the_difference_without_the_names() {
     }
 
     assert!(!String::from_utf8_lossy(&bytes).contains("billing"));
-    assert!(summary(&Analyzer::new().replies(&replies)).contains("user-1 (missing on 10.0.0.5:6379)"));
+    assert!(summary(&Analyzer::new().replies(&replies)).contains("user-1 (missing on 10.0.0.11:6379)"));
 }
 
 #[test]
