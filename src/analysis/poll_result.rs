@@ -114,6 +114,19 @@ impl PollResult {
         now.duration_since(self.view.polled_at) > self.interval * STALE_AFTER_INTERVALS
     }
 
+    /// The number of members that a capture lacks: a node table has their address, and the capture has neither a reply nor an error from
+    /// there. It is 0 for a live poll.
+    pub fn count_missing_in_capture(&self) -> usize {
+        if !self.history.is_from_captures {
+            return 0;
+        }
+        self.view
+            .members
+            .iter()
+            .filter(|member| member.snapshot.is_none() && member.has_its_address())
+            .count()
+    }
+
     /// The number of slots with a live owner, if it is known.
     pub fn count_covered_slots(&self) -> Option<u32> {
         let uncovered: u32 = self.uncovered.as_ref()?.iter().map(|(_, slots)| slots.len()).sum();

@@ -193,6 +193,29 @@ fn verdict_is_unknown_when_one_node_of_six_replies() {
 }
 
 #[test]
+fn capture_that_lacks_nodes_is_never_ok_and_keeps_its_findings() {
+    let healthy = Cluster::healthy(5, 1);
+    let broken = healthy.clone().unassign(0..=99);
+
+    for (cluster, missing, code) in [
+        (&healthy, &[][..], 0),
+        (&healthy, &["r1"], 3),
+        (&healthy, &["m1", "r1", "m2", "r2"], 3),
+        (&broken, &["r1"], 2),
+    ] {
+        let dir = TempDir::new().unwrap();
+        let kept = cluster.names().into_iter().filter(|name| !missing.contains(&name.as_str()));
+        capture::write(dir.path(), &Vec::from_iter(kept.map(|name| cluster.replies_of(&name)))).unwrap();
+
+        let run = check_from(&[dir.path()], &["--format", "brief"]);
+
+        assert_eq!(run.code, code, "{}", run.out);
+        let remark = format!(" reachable, {} missing in the capture, ", missing.len());
+        assert_eq!(run.out.contains(&remark), !missing.is_empty(), "{}", run.out);
+    }
+}
+
+#[test]
 fn json_report_has_the_documented_form_for_every_recorded_state() {
     // One server version with every kind of state is enough, because each state starts the program.
     let mut states = captures::states();

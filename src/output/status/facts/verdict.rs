@@ -38,9 +38,12 @@ impl Verdict {
 }
 
 /// Returns the verdict on a cluster. If too few nodes replied, only a P1 counts: P2 and P3 would suggest that nothing worse
-/// is wrong.
+/// is wrong. A capture that lacks nodes is never ok, because these nodes can have any problem.
 pub fn compute_verdict(result: &PollResult) -> Verdict {
-    decide_verdict(result, is_majority_missing(result))
+    match decide_verdict(result, is_majority_missing(result)) {
+        Verdict::Ok if result.count_missing_in_capture() > 0 => Verdict::Unknown,
+        verdict => verdict,
+    }
 }
 
 /// Returns the verdict on pasted text. Checks that need more than the text do not count. Unlike for a live cluster, a P2 or P3 stays

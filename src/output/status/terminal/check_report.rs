@@ -60,7 +60,11 @@ pub(super) fn list_verdict_parts(result: &PollResult, options: &TextOptions) -> 
     let nodes = format_count(view.members.len().max(view.failed_seeds.len()), "node");
     let slots = format_covered_slots(result)
         .map_or("slot coverage unknown".to_owned(), |slots| slots + " slots covered");
-    parts.push(format!("{} of {nodes} reachable, {slots}", view.count_reachable()));
+    let missing = match result.count_missing_in_capture() {
+        0 => String::new(),
+        count => format!(", {count} missing in the capture"),
+    };
+    parts.push(format!("{} of {nodes} reachable{missing}, {slots}", view.count_reachable()));
     parts
 }
 
