@@ -5,6 +5,7 @@ use std::path::Path;
 use super::check::create_pollers;
 use rce_polling::capture::{self, Anonymiser, CaptureError};
 use rce_polling::config::Config;
+use rce_polling::poll::ConcurrencyLimit;
 
 /// Polls every configured cluster once and writes a directory per node into `out`; with several clusters, into a directory
 /// per cluster. Returns the number of nodes.
@@ -12,9 +13,13 @@ use rce_polling::config::Config;
 /// # Errors
 /// A directory or file cannot be written. Existing directories are not overwritten.
 pub async fn capture(config: &Config, out: &Path, anonymise: bool) -> Result<usize, CaptureError> {
+    // Nothing is written before all polls have ended. Writing blocks the thread, and queries would time out meanwhile.
+    let polls =
+        create_pollers(config).into_iter().map(async |poller| poller.with_replies().query_cluster().await.0);
+    let polled = ConcurrencyLimit::for_clusters(config.poll.timeout).join_all(polls).await;
+
     let mut written = 0;
-    for (cluster, poller) in config.clusters.iter().zip(create_pollers(config)) {
-        let (mut replies, _) = poller.with_replies().query_cluster().await;
+    for (cluster, mut replies) in config.clusters.iter().zip(polled) {
         if anonymise {
             Anonymiser::from_replies(&replies).anonymise(&mut replies);
         }

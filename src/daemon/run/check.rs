@@ -24,7 +24,7 @@ use rce_diagnosis::checks::{CheckResult, MIGRATION_STALLED, ORPHANED_KEYS};
 use rce_output::status::check_report::{BriefOptions, TextOptions};
 use rce_polling::capture::{self, CaptureError};
 use rce_polling::config::{Cluster, Config, Web, web_config};
-use rce_polling::poll::{Poller, PollerContext};
+use rce_polling::poll::{ConcurrencyLimit, Poller, PollerContext};
 
 /// Time limit for counting all keys of a cluster. If it is exceeded, the result of `orphaned_keys` is unknown.
 const KEY_COUNT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -38,42 +38,39 @@ const MAX_KEY_COUNTS: u32 = 2;
 /// The most seconds for which `check` watches an open slot. If no key moves in that time, the migration counts as stalled.
 const MIGRATION_WATCH_SECONDS: f64 = 30.0;
 
-/// Runs all checks on every configured cluster. Polls twice, one interval apart, because rates and some findings need two
+/// Runs all checks on all configured clusters at the same time. Polls twice, one interval apart, because rates and some findings need two
 /// polls. All keys are counted in between, and once more if some are orphaned.
 /// A slot that is open in both polls is watched until a key moves, for 30 seconds at most.
 pub async fn check_live_nodes(config: &Config) -> Vec<PollResult> {
     let context = PollerContext::default();
-    let mut pollers = Vec::new();
-    let mut first_polls = Vec::new();
-    for cluster in &config.clusters {
-        let (poller, first) = poll_first(config, &Arc::new(shorten_limits(cluster)), &context).await;
-        pollers.push(poller);
-        first_polls.push((first.view.polled_at, choose_count_timeout(&first)));
-    }
+    let limit = ConcurrencyLimit::for_clusters(config.poll.timeout);
+    let clusters = Vec::from_iter(config.clusters.iter().map(|cluster| Arc::new(shorten_limits(cluster))));
+    let started = limit.join_all(clusters.iter().map(|cluster| poll_first(config, cluster, &context))).await;
+    let (mut pollers, first_polls): (Vec<_>, Vec<_>) = started.into_iter().unzip();
 
-    let key_counts = join_all(
-        pollers.iter_mut().zip(&first_polls).map(|(poller, (_, limit))| poller.count_all_keys(*limit)),
-    );
-    tokio::join!(key_counts, tokio::time::sleep(config.poll.interval));
-    let mut results = Vec::with_capacity(pollers.len());
-    for poller in &mut pollers {
-        results.push(poller.poll_and_name_clients().await);
-    }
+    let key_counts = pollers.iter_mut().zip(&first_polls);
+    let key_counts = key_counts.map(|(poller, first)| poller.count_all_keys(choose_count_timeout(first)));
+    tokio::join!(join_all(key_counts), tokio::time::sleep(config.poll.interval));
+    let start_times = Vec::from_iter(first_polls.into_iter().map(|first| first.view.polled_at));
+    let results = limit.join_all(pollers.iter_mut().map(Poller::poll_and_name_clients)).await;
 
-    let watches = itertools::izip!(&mut pollers, results, first_polls);
-    let mut results = join_all(watches.map(async |(poller, result, (first, _))| {
+    let watches = itertools::izip!(&mut pollers, results, start_times);
+    let mut results = join_all(watches.map(async |(poller, result, first)| {
         let notes = result.notes.clone();
         let result = confirm_orphaned_keys(poller, result).await;
         PollResult { notes, ..watch_open_slots(poller, result, first).await }
     }))
     .await;
 
-    for PollResult { cluster, view, .. } in &mut results {
-        if view.has_pods() && view.members.iter().any(|node| !node.is_up() && view.pod_of(node).is_none()) {
-            Arc::make_mut(view).add_known_names(&fetch_names(&config.web, cluster).await);
-        }
-    }
+    join_all(results.iter_mut().map(|result| name_missing_pods(&config.web, result))).await;
     results
+}
+
+/// Asks a running exporter for the names of the pods that do not reply, because DNS has no name for a pod that is gone.
+async fn name_missing_pods(web: &Web, PollResult { cluster, view, .. }: &mut PollResult) {
+    if view.has_pods() && view.members.iter().any(|node| !node.is_up() && view.pod_of(node).is_none()) {
+        Arc::make_mut(view).add_known_names(&fetch_names(web, cluster).await);
+    }
 }
 
 fn choose_count_timeout(result: &PollResult) -> Duration {
@@ -191,6 +188,11 @@ pub(super) fn create_pollers(config: &Config) -> Vec<Poller> {
         .iter()
         .map(|cluster| create_poller(config, cluster, History::default(), &context))
         .collect()
+}
+
+/// Polls all clusters at the same time, and returns the results in the order of the pollers.
+pub(super) async fn poll_all(config: &Config, pollers: &mut [Poller]) -> Vec<PollResult> {
+    ConcurrencyLimit::for_clusters(config.poll.timeout).join_all(pollers.iter_mut().map(Poller::poll)).await
 }
 
 fn create_poller(

@@ -5,10 +5,9 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use futures_util::future::join_all;
 use url::Url;
 
-use super::check::create_pollers;
+use super::check::{create_pollers, poll_all};
 use super::http_client::{self, HttpResponse, encode};
 use super::known_names::fetch_names;
 use super::{exit_code, output};
@@ -24,7 +23,6 @@ use rce_diagnosis::operations::node_selection::{NodeNames, select_nodes};
 use rce_diagnosis::operations::nodes::is_host_name;
 use rce_output::status::{restart_plan as restart_report, stop_answer};
 use rce_polling::config::Config;
-use rce_polling::poll::Poller;
 
 /// What a command prints, and its verdict.
 pub struct Output {
@@ -56,7 +54,7 @@ pub enum MaintenanceError {
 /// A name belongs to no node.
 pub async fn ok_to_stop(config: &Config, command: &OkToStop) -> Result<Output, MaintenanceError> {
     let names = command.names();
-    let mut results = poll_all(&mut create_pollers(config)).await;
+    let mut results = poll_all(config, &mut create_pollers(config)).await;
     if command.nodes.iter().any(|name| is_host_name(name)) && !list_unknown(&results, &names).is_empty() {
         for result in &mut results {
             let known = fetch_names(&config.web, &result.cluster).await;
@@ -193,7 +191,7 @@ async fn ask(exporter: &Url, path: &str, accept: &str) -> Result<HttpResponse, M
 /// No node has one of the zones, or the output cannot be written.
 pub async fn plan_restart(config: &Config, command: &PlanRestart) -> Result<Output, MaintenanceError> {
     let mut pollers = create_pollers(config);
-    let mut results = poll_all(&mut pollers).await;
+    let mut results = poll_all(config, &mut pollers).await;
     let names = NodeNames { nodes: Vec::new(), zones: command.zones.clone() };
     let missing = Vec::from_iter(results.iter().filter_map(|result| explain_missing_cluster(&result.view)));
     if missing.is_empty()
@@ -230,7 +228,7 @@ pub async fn plan_restart(config: &Config, command: &PlanRestart) -> Result<Outp
         }
 
         tokio::time::sleep(config.poll.interval).await;
-        results = poll_all(&mut pollers).await;
+        results = poll_all(config, &mut pollers).await;
     }
 }
 
@@ -290,9 +288,4 @@ fn plan_remaining(
         process.is_none() || started.get(&member.id) == Some(&process)
     });
     restart_plan::plan_restart(result, &chosen)
-}
-
-/// Polls all clusters at the same time.
-async fn poll_all(pollers: &mut [Poller]) -> Vec<PollResult> {
-    join_all(pollers.iter_mut().map(Poller::poll)).await
 }

@@ -17,10 +17,6 @@ use rce_polling::config::{Cluster, Config, Poll};
 use rce_polling::exporter_metrics::ExporterMetrics;
 use rce_polling::poll::{ConcurrencyLimit, OtherClusters, PollerContext};
 
-/// How many clusters have their first poll at the same time. Later polls are spread over the interval. Without this limit,
-/// the first replies of hundreds of clusters would be in memory at once, and the allocator would not return that memory.
-const FIRST_POLLS_AT_ONCE: usize = 16;
-
 type Publisher = Arc<watch::Sender<Option<Arc<PollResult>>>>;
 
 /// What is kept of a cluster while its poll loop is replaced. Its last result is served until the next one is there.
@@ -87,7 +83,8 @@ impl PollLoops {
         self.exporter_metrics.set_clusters(names.clone());
         self.unreachable.lock().unwrap_or_else(PoisonError::into_inner).set_clusters(names);
 
-        let first_polls = ConcurrencyLimit::new(FIRST_POLLS_AT_ONCE, config.poll.timeout);
+        // Later polls need no limit, because they are spread over the interval.
+        let first_polls = ConcurrencyLimit::for_clusters(config.poll.timeout);
         for cluster in &config.clusters {
             if !self.running.contains_key(&cluster.name) {
                 let previous = stopped.remove(&cluster.name).or_else(|| restored.remove(&cluster.name));

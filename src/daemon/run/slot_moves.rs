@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use super::check::create_pollers;
+use super::check::{create_pollers, poll_all};
 use super::maintenance::{MaintenanceError, Output};
 use super::output::format_json;
 use crate::cli::{PlanDrain, PlanRebalance, ReportFormat};
@@ -17,7 +17,7 @@ use rce_diagnosis::checks::Context;
 use rce_diagnosis::operations::node_selection::{NodeNames, select_nodes};
 use rce_output::status::move_plan;
 use rce_polling::config::{Cluster, Config};
-use rce_polling::poll::Poller;
+use rce_polling::poll::{ConcurrencyLimit, Poller};
 use rce_trackers::previous_poll::PreviousPoll;
 
 /// Time limit for counting the keys of a cluster whose servers have no CLUSTER SLOT-STATS.
@@ -31,12 +31,13 @@ type PlanResult = Result<MovePlan, String>;
 
 /// Plans how to even out the primaries of every configured cluster.
 pub async fn plan_rebalance(config: &Config, command: &PlanRebalance) -> Output {
-    let mut plans = Vec::new();
-    for (cluster, mut poller) in config.clusters.iter().zip(create_pollers(config)) {
+    let clusters = config.clusters.iter().zip(create_pollers(config));
+    let plans = clusters.map(async |(cluster, mut poller)| {
         let (result, statistics) = measure(&mut poller, config.poll.interval).await;
         let plan = plan_for_cluster(cluster, &result, statistics, Goal::Even(command.by));
-        plans.push((result, plan));
-    }
+        (result, plan)
+    });
+    let plans = ConcurrencyLimit::for_clusters(config.poll.timeout).join_all(plans).await;
     print_plans(&plans, command.format)
 }
 
@@ -46,9 +47,11 @@ pub async fn plan_rebalance(config: &Config, command: &PlanRebalance) -> Output 
 /// No node has this name.
 pub async fn plan_drain(config: &Config, command: &PlanDrain) -> Result<Output, MaintenanceError> {
     let names = NodeNames { nodes: vec![command.node.clone()], zones: Vec::new() };
+    let mut pollers = create_pollers(config);
+    let first_polls = poll_all(config, &mut pollers).await;
+
     let mut silent = Vec::new();
-    for (cluster, mut poller) in config.clusters.iter().zip(create_pollers(config)) {
-        let first = poller.poll().await;
+    for (cluster, mut poller, first) in itertools::izip!(&config.clusters, pollers, first_polls) {
         if select_nodes(&first.view, &names).members.is_empty() {
             if let Some(why) = explain_missing_cluster(&first.view) {
                 silent.push((first, Err(why)));

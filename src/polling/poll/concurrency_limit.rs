@@ -4,12 +4,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::Stream;
+use futures_util::future::join_all;
 use futures_util::stream::FuturesUnordered;
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
 /// A query stops counting towards the limit after its timeout divided by this: after 100 ms with a timeout of 2 s.
 pub(crate) const PERMIT_TIMEOUT_DIVISOR: u32 = 20;
+
+/// How many clusters start a poll at the same time. Without this limit, the replies of hundreds of clusters would be in memory at once,
+/// and the allocator would not return that memory.
+const CLUSTERS_AT_ONCE: usize = 16;
 
 /// Limits how many futures run at the same time. Clones share the limit.
 #[derive(Clone, Debug)]
@@ -21,8 +26,18 @@ pub struct ConcurrencyLimit {
 impl ConcurrencyLimit {
     /// Creates a limit of `permits` futures at the same time. A future that takes more than 1/20 of `timeout` keeps running, but frees its
     /// permit: a query that hangs uses no CPU, and the others must not wait for its timeout.
-    pub fn new(permits: usize, timeout: Duration) -> Self {
+    pub(super) fn new(permits: usize, timeout: Duration) -> Self {
         Self { permits: Arc::new(Semaphore::new(permits)), permit_timeout: timeout / PERMIT_TIMEOUT_DIVISOR }
+    }
+
+    /// Creates the limit for the polls of all configured clusters. `timeout` is that of a query.
+    pub fn for_clusters(timeout: Duration) -> Self {
+        Self::new(CLUSTERS_AT_ONCE, timeout)
+    }
+
+    /// Runs all futures in `work` within the limit, and returns their results in the same order.
+    pub async fn join_all<F: Future>(&self, work: impl IntoIterator<Item = F>) -> Vec<F::Output> {
+        join_all(work.into_iter().map(|work| self.clone().run(Box::pin(work)))).await
     }
 
     /// Runs `work` as soon as the limit allows.

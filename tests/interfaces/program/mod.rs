@@ -20,6 +20,7 @@ mod pasted_files;
 mod reference;
 mod saved_files;
 mod secrets;
+mod several_clusters;
 #[cfg(unix)]
 mod systemd_service;
 mod tls_key;
