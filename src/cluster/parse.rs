@@ -36,7 +36,7 @@ use std::sync::Arc;
 use crate::commands::{CommandId, CommandReply, Need, Replies};
 use crate::model::cluster_nodes::{ClusterNodes, DoubtfulLink};
 use crate::model::errors::{
-    ClassifiedError, CommandError, CommandResult, ParseError, QueryError, released_texts,
+    ClassifiedError, CommandError, CommandResult, MAX_TABLE_ROWS, ParseError, QueryError, released_texts,
 };
 use crate::model::info::Info;
 use crate::model::migration::MigrationLogEntry;
@@ -187,6 +187,14 @@ fn parse_node_table(
     replication: &CommandResult<Replication>,
     info_sent: MonotonicTime,
 ) -> ParsedTable {
+    let text = parser.replies.reply_to(CommandId::ClusterNodes).and_then(|found| found.reply.bytes());
+    let rows = cluster_nodes::count_rows(text.unwrap_or_default());
+    if rows > MAX_TABLE_ROWS {
+        parser.malformed.push(CommandId::ClusterNodes);
+        let error = CommandError::Failed(QueryError::TooManyNodes { rows });
+        return ParsedTable { nodes: Err(error), doubtful_links: None };
+    }
+
     let (sent, received) = exchange_times(parser.replies, CommandId::ClusterNodes);
     let server_time = replication.as_ref().ok().and_then(|replication| replication.server_time);
     let spread = received.duration_since(info_sent).as_secs_f64();

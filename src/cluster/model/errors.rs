@@ -8,6 +8,10 @@ pub mod released_texts;
 pub use cause::{ClassifiedError, ErrorCause};
 pub use error_replies::find_denied_user;
 
+/// The most rows of a node table. Each row becomes a member with its own history, findings and metrics, so one broken server could
+/// otherwise use up the memory and the time of all clusters.
+pub const MAX_TABLE_ROWS: usize = 4000;
+
 /// Why a query of one node failed. The text is for people, [`QueryError::kind`] for programs.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum QueryError {
@@ -57,6 +61,12 @@ pub enum QueryError {
         /// The limit, in bytes.
         limit_bytes: u64,
     },
+    /// The node table of the server has more rows than [`MAX_TABLE_ROWS`].
+    #[error("CLUSTER NODES lists {rows} nodes, and the limit is {MAX_TABLE_ROWS}")]
+    TooManyNodes {
+        /// The number of rows in the table.
+        rows: usize,
+    },
     /// The server sent something that is not the Redis protocol, or a reply that does not fit its command.
     #[error("protocol: {0}")]
     Protocol(String),
@@ -92,7 +102,7 @@ impl QueryError {
             Self::Busy(_) => "busy",
             Self::Rejected(_) => "rejected",
             Self::Unsupported(_) => "unsupported",
-            Self::TooLarge { .. } => "too_large",
+            Self::TooLarge { .. } | Self::TooManyNodes { .. } => "too_large",
             Self::Protocol(_) => "protocol",
         }
     }

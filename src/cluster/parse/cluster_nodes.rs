@@ -258,6 +258,11 @@ pub fn parse_node_row(line: &str) -> Option<NodeRow> {
     parse_row(0, &NodeLine::split(line.as_bytes())?).ok()
 }
 
+/// Counts the lines of a reply, without parsing them.
+pub(super) fn count_rows(text: &[u8]) -> usize {
+    memchr::memchr_iter(b'\n', text.trim_ascii_end()).count() + 1
+}
+
 fn split_lines(text: &[u8]) -> impl Iterator<Item = (usize, &[u8])> {
     let mut start = 0;
     let lines = memchr::memchr_iter(b'\n', text).chain([text.len()]).map(move |end| {

@@ -124,6 +124,8 @@ impl ClientError {
                 out.after_ms = Some(*after_ms);
             }
             QueryError::TooLarge { limit_bytes } => out.limit_bytes = Some(*limit_bytes),
+            // This error arises when a reply is parsed, so a capture has that reply in its place.
+            QueryError::TooManyNodes { .. } => {}
             QueryError::Connect(text)
             | QueryError::Tls(text)
             | QueryError::Auth(text)

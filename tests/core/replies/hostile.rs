@@ -3,9 +3,11 @@
 use crate::common::analyzed_replies::{analyze_replies, exposition, samples};
 use crate::common::hostile::{bytes, put, replies_with, strange_texts};
 use crate::common::simulated_cluster::Cluster;
-use rce_cluster::commands::CommandId;
+use rce_cluster::commands::{CommandId, Replies};
 use rce_cluster::model::address::AddressTranslator;
+use rce_cluster::model::errors::MAX_TABLE_ROWS;
 use rce_cluster::model::reply::Reply;
+use rce_cluster::parse::{ParseCache, parse_replies};
 
 /// Longest label value.
 const LONGEST: usize = 261;
@@ -72,4 +74,38 @@ fn a_node_that_names_without_end_is_cut_off() {
         assert_eq!(samples.all(&format!("rediscluster_{name}"), &[]).count(), most, "{name}");
     }
     assert!(exposition(&result).len() < 2 << 20);
+}
+
+/// The replies of a healthy cluster of six nodes, of which the first lists dead nodes until its table has this many rows.
+fn fill_first_table(rows: usize) -> Vec<Replies> {
+    let mut replies = Cluster::healthy(3, 1).replies();
+    let mut commands = replies[0].command_replies.iter_mut();
+    let table = commands.find(|found| found.command == CommandId::ClusterNodes).unwrap();
+
+    let mut text = table.reply.text().unwrap().to_owned();
+    text.extend((6..rows).map(|id| format!("{id:040x} :0@0 master,fail,noaddr - 1 1 0 disconnected\n")));
+    table.reply = Reply::Bulk(text.into()).into();
+    replies
+}
+
+#[test]
+fn node_table_at_the_limit_is_read() {
+    let replies = fill_first_table(MAX_TABLE_ROWS);
+
+    let snapshot = parse_replies(&replies[0], &mut ParseCache::default());
+
+    assert_eq!(snapshot.cluster_nodes.unwrap().table.rows.len(), MAX_TABLE_ROWS);
+}
+
+#[test]
+fn node_table_above_the_limit_adds_no_members_and_its_node_has_the_reason() {
+    let replies = fill_first_table(MAX_TABLE_ROWS + 1);
+
+    let view = &analyze_replies(&replies, AddressTranslator::default(), 2).view;
+
+    assert_eq!(view.members.len(), 6);
+    assert_eq!(view.count_reachable(), 5);
+    let error = view.members.iter().find_map(|member| member.query_error()).unwrap();
+    assert_eq!(error.kind(), "too_large");
+    assert_eq!(error.to_string(), "CLUSTER NODES lists 4001 nodes, and the limit is 4000");
 }

@@ -119,7 +119,7 @@ async fn provoke_error((cluster, script, cause): Case) -> Replies {
 fn reword(error: &mut QueryError) {
     match error {
         QueryError::Timeout { during, .. } => *during = "reworded",
-        QueryError::TooLarge { .. } => {}
+        QueryError::TooLarge { .. } | QueryError::TooManyNodes { .. } => {}
         QueryError::Resolve { text, .. }
         | QueryError::Connect(text)
         | QueryError::Tls(text)

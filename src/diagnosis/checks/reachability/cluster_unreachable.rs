@@ -139,7 +139,8 @@ fn find_situation(error: &QueryError) -> &'static str {
         QueryError::Resolve { .. }
         | QueryError::Unsupported(_)
         | QueryError::Protocol(_)
-        | QueryError::TooLarge { .. } => "wrong_seeds",
+        | QueryError::TooLarge { .. }
+        | QueryError::TooManyNodes { .. } => "wrong_seeds",
         _ => situation::NO_CONNECTION,
     }
 }
