@@ -41,6 +41,7 @@ mod routes;
 mod server;
 mod shared_body;
 mod unchanged_metrics;
+mod unread_responses;
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};

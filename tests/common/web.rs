@@ -63,6 +63,7 @@ impl Server {
 pub(crate) fn limits() -> ConnectionLimits {
     ConnectionLimits {
         max_connections: 64,
+        max_unread_bytes: 32 << 20,
         header_timeout: HANGS,
         idle_timeout: HOUR,
         request_timeout: HANGS,

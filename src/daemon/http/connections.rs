@@ -1,5 +1,5 @@
-//! Open HTTP connections: closes those that take too long, and chooses which one to close when the connection limit is
-//! reached.
+//! Open HTTP connections: closes those that take too long or hold too much memory, and chooses which one to close when the
+//! connection limit is reached.
 //!
 //! hyper has a single timeout for the silence between two requests and for the header of the next one, none for a silent
 //! HTTP/2 connection, and none for a response that the client does not read. So all timeouts are here.
@@ -14,6 +14,7 @@ use tokio::sync::Notify;
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, timeout};
 
+use super::unread_responses::{BodyMemory, UnreadResponse, choose_connections};
 use rce_cluster::model::log_message;
 use rce_polling::config::Web;
 
@@ -26,6 +27,8 @@ const MANY_CONNECTIONS: usize = 16;
 pub struct ConnectionLimits {
     /// The most open connections. At this limit, the server closes a connection before it serves a new one.
     pub max_connections: usize,
+    /// The most bytes of the responses that clients have not read yet, without the largest one.
+    pub max_unread_bytes: usize,
     /// Time from connecting to the end of the first request's header, TLS handshake included.
     pub header_timeout: Duration,
     /// Time from the end of a response to the end of the next request's header.
@@ -40,6 +43,7 @@ impl From<&Web> for ConnectionLimits {
     fn from(web: &Web) -> Self {
         Self {
             max_connections: web.max_connections,
+            max_unread_bytes: 32 << 20,
             header_timeout: web.header_timeout,
             // Prometheus closes an idle connection after 5 minutes. The server waits longer, because its own close could coincide with the
             // next scrape.
@@ -54,6 +58,8 @@ pub(super) struct ConnectionTable {
     limits: ConnectionLimits,
     connections: Vec<ClientConnection>,
     tasks: JoinSet<()>,
+    /// Is notified of each new response.
+    pub(super) responded: Arc<Notify>,
 }
 
 struct ClientConnection {
@@ -66,6 +72,7 @@ pub(super) struct Requests {
     times: Mutex<RequestTimes>,
     /// Tells the connection to close when the open requests have ended.
     pub(super) finish: Notify,
+    responded: Arc<Notify>,
 }
 
 struct RequestTimes {
@@ -74,6 +81,8 @@ struct RequestTimes {
     open: Vec<Instant>,
     /// When the last request ended; `None` before the first one.
     last_end: Option<Instant>,
+    /// The bodies that the client has not read yet, each with the time at which it was made.
+    unread: Vec<(BodyMemory, Instant)>,
 }
 
 /// What a connection is doing. At the connection limit, a `New` connection is closed before an `Idle` one.
@@ -96,12 +105,13 @@ pub(super) struct OpenRequest {
 /// Bytes of a response. They are dropped when the client has taken them.
 struct ResponseData {
     bytes: Bytes,
-    _request: Arc<OpenRequest>,
+    made: Instant,
+    request: Arc<OpenRequest>,
 }
 
 impl ConnectionTable {
     pub(super) fn new(limits: ConnectionLimits) -> Self {
-        Self { limits, connections: Vec::new(), tasks: JoinSet::new() }
+        Self { limits, connections: Vec::new(), tasks: JoinSet::new(), responded: Arc::default() }
     }
 
     /// Runs `serve` in a task of its own, as a connection of `client`.
@@ -110,8 +120,10 @@ impl ConnectionTable {
         client: IpAddr,
         serve: impl FnOnce(Arc<Requests>) -> F,
     ) {
-        let times = RequestTimes { connected: Instant::now(), open: Vec::new(), last_end: None };
-        let requests = Arc::new(Requests { times: Mutex::new(times), finish: Notify::new() });
+        let times =
+            RequestTimes { connected: Instant::now(), open: Vec::new(), last_end: None, unread: Vec::new() };
+        let responded = Arc::clone(&self.responded);
+        let requests = Arc::new(Requests { times: Mutex::new(times), finish: Notify::new(), responded });
         let task = self.tasks.spawn(serve(Arc::clone(&requests)));
         self.connections.push(ClientConnection { client: network(client), requests, task });
     }
@@ -173,6 +185,23 @@ impl ConnectionTable {
         }
     }
 
+    /// Closes connections until the responses that clients have not read fit into their limit.
+    pub(super) fn limit_unread_responses(&self) {
+        let now = Instant::now();
+        let mut responses = Vec::new();
+        for (index, connection) in self.connections.iter().enumerate() {
+            for &(body, made) in &connection.requests.lock().unread {
+                responses.push(UnreadResponse { connection: index, body, age: now.duration_since(made) });
+            }
+        }
+
+        for index in choose_connections(responses, self.limits.max_unread_bytes) {
+            let connection = &self.connections[index];
+            tracing::debug!(client = %connection.client, "closing an HTTP connection: too many bytes of unread responses");
+            connection.task.abort();
+        }
+    }
+
     /// Closes all connections. Those that never had a request are closed at once, and the others when their open requests have ended, or
     /// after `shutdown_timeout`.
     pub(super) async fn shut_down(mut self) {
@@ -229,7 +258,10 @@ impl Requests {
 impl OpenRequest {
     /// Wraps bytes of the response, so that the request stays open until the client has taken them.
     pub(super) fn response_data(self: &Arc<Self>, bytes: Bytes) -> Bytes {
-        Bytes::from_owner(ResponseData { bytes, _request: Arc::clone(self) })
+        let made = Instant::now();
+        self.requests.lock().unread.push((BodyMemory::from(&bytes), made));
+        self.requests.responded.notify_one();
+        Bytes::from_owner(ResponseData { bytes, made, request: Arc::clone(self) })
     }
 }
 
@@ -240,6 +272,16 @@ impl Drop for OpenRequest {
             times.open.remove(index);
         }
         times.last_end = Some(Instant::now());
+    }
+}
+
+impl Drop for ResponseData {
+    fn drop(&mut self) {
+        let own = (BodyMemory::from(&self.bytes), self.made);
+        let unread = &mut self.request.requests.lock().unread;
+        if let Some(index) = unread.iter().position(|entry| *entry == own) {
+            unread.remove(index);
+        }
     }
 }
 

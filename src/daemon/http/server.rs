@@ -60,11 +60,14 @@ pub async fn serve(
 ) {
     let router = routes::router(Arc::clone(&app));
     let mut connections = ConnectionTable::new(limits);
+    let responded = Arc::clone(&connections.responded);
     let mut accepted = select_all(listeners.into_iter().map(|listener| Box::pin(accept(listener))));
     let mut check = interval(CHECK_INTERVAL);
     let mut shutdown = pin!(shutdown);
     // At the connection limit, one client waits here until another connection is closed. All further clients wait in the kernel's queue.
     let mut waiting: Option<(TcpStream, SocketAddr)> = None;
+    // This timer outlasts the other events of the loop, so that a flood of responses cannot postpone an eviction.
+    let mut eviction = interval(EVICTION_PAUSE);
 
     loop {
         connections.remove_closed();
@@ -84,11 +87,18 @@ pub async fn serve(
         tokio::select! {
             () = &mut shutdown => break,
             Some(next) = accepted.next(), if waiting.is_none() => match next {
-                Accepted::Client(stream, client) => waiting = Some((stream, client)),
+                Accepted::Client(stream, client) => {
+                    waiting = Some((stream, client));
+                    eviction.reset();
+                }
                 Accepted::OutOfFiles => connections.make_room(),
             },
             Some(()) = connections.next_closed() => {}
-            () = sleep(EVICTION_PAUSE), if waiting.is_some() => connections.make_room(),
+            _ = eviction.tick(), if waiting.is_some() => {
+                connections.make_room();
+                eviction.reset();
+            }
+            () = responded.notified() => connections.limit_unread_responses(),
             _ = check.tick() => connections.close_timed_out(),
         }
     }

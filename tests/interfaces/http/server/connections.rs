@@ -230,6 +230,43 @@ async fn closes_client_that_does_not_read() {
     assert_eq!(timeout(HANGS, get(&server, "/-/healthy")).await.expect("a response").code, 200);
 }
 
+/// Requests `/metrics` through a small buffer, and reads only the first byte of the response.
+async fn begin_scrape(server: &Server, headers: &str) -> (TcpStream, Vec<u8>) {
+    let socket = TcpSocket::new_v4().unwrap();
+    socket.set_recv_buffer_size(4096).unwrap();
+    let mut stream = socket.connect(server.address).await.unwrap();
+
+    let request = format!("GET /metrics HTTP/1.1\r\nHost: x\r\nConnection: close\r\n{headers}\r\n");
+    stream.write_all(request.as_bytes()).await.unwrap();
+    let first_byte = stream.read_u8().await.unwrap();
+    (stream, vec![first_byte])
+}
+
+/// Reads the rest of a response, and returns whether its body is complete.
+async fn finish_scrape((mut stream, mut bytes): (TcpStream, Vec<u8>)) -> bool {
+    timeout(HANGS, stream.read_to_end(&mut bytes)).await.expect("the end").unwrap();
+    let response = answer(&bytes);
+    response.header("content-length") == Some(&*response.body.len().to_string())
+}
+
+#[tokio::test]
+async fn closes_the_older_client_only_if_unread_responses_exceed_their_limit() {
+    // Each response is larger than the buffers between server and client. The two formats share no body.
+    let names: Vec<String> = (0..5000).map(|number| format!("cluster-{number}")).collect();
+    let names: Vec<&str> = names.iter().map(String::as_str).collect();
+
+    for (max_unread_bytes, is_older_served) in [(1 << 30, true), (1 << 20, false)] {
+        let limits = ConnectionLimits { max_unread_bytes, request_timeout: HOUR, ..limits() };
+        let server = start(&names, limits, false).await;
+
+        let older = begin_scrape(&server, "").await;
+        let newer = begin_scrape(&server, "Accept: application/openmetrics-text\r\n").await;
+
+        assert!(finish_scrape(newer).await);
+        assert_eq!(finish_scrape(older).await, is_older_served);
+    }
+}
+
 #[tokio::test]
 async fn shutdown_completes_open_requests_and_closes_the_rest() {
     let mut server = start(&["a"], limits(), true).await;
