@@ -6,6 +6,7 @@ pub(super) mod close_slots;
 pub(super) mod functions;
 pub(super) mod membership;
 mod migrate;
+mod moving_keys;
 mod plans;
 pub(super) mod promote;
 pub(super) mod resync;

@@ -1,4 +1,4 @@
-//! Sends commands for many keys in one pipeline, and reads the values of keys.
+//! Sends commands for many keys in one pipeline, and reads the names and values of keys.
 
 use itertools::Itertools;
 
@@ -10,12 +10,32 @@ use rce_cluster::model::info::Info;
 use rce_cluster::model::reply::Reply;
 use rce_cluster::model::server_version::Feature;
 use rce_cluster::model::slots::{SlotSet, compute_slot};
+use rce_diagnosis::operations::reply_room::ReplyRoom;
 
 /// The place of the key in a command for [`call_for_keys`].
 pub(crate) const KEY: &str = "KEY";
 
 /// The largest value that is read, whatever the server reports.
 const MAX_VALUE_BYTES: u64 = 8 << 30;
+
+/// Sends one SCAN. Returns the next cursor, which is `None` at the end, and the names of the keys.
+pub(crate) async fn scan_names(
+    server: &mut Connection,
+    cursor: u64,
+    room: ReplyRoom,
+) -> Result<(Option<u64>, Vec<Vec<u8>>)> {
+    // The count depends on the size of a batch, because the names and the replies about their sizes take memory, too.
+    let count = (room.choose_batch_bytes() / 512).to_string();
+    let reply = server.call(&["SCAN", &cursor.to_string(), "COUNT", &count]).await?;
+    let Some([next, Reply::Array(names)]) = reply.array() else {
+        return Err(server.reject_reply("SCAN"));
+    };
+
+    let next: u64 =
+        next.text().and_then(|text| text.parse().ok()).ok_or_else(|| server.reject_reply("SCAN"))?;
+    let names = names.iter().filter_map(Reply::bytes).map(<[u8]>::to_vec).collect();
+    Ok(((next != 0).then_some(next), names))
+}
 
 /// Reads the values and expiry times of these keys in the selected database, and skips the keys that no longer exist. `importing` are
 /// the slots that need `ASKING`. `info` is the server's `INFO`.

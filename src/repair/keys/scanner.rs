@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use super::reads::{expect_size, read_keys};
+use super::reads::{expect_size, read_keys, scan_names};
 use super::sizes::{classify_key, count_within, measure_keys};
 use crate::connection::{Connection, LONG_REPLY_TIMEOUT};
 use crate::error::Result;
@@ -13,7 +13,6 @@ use crate::terminal::{Progress, Terminal};
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::formats::format_bytes;
 use rce_cluster::model::info::Info;
-use rce_cluster::model::reply::Reply;
 use rce_cluster::model::server_version::Feature;
 use rce_cluster::model::slots::{SlotSet, compute_slot};
 use rce_cluster::shard::MemoryUse;
@@ -206,19 +205,10 @@ impl KeyScanner {
 
     /// Sends one SCAN. Returns the next cursor, which is `None` at the end, and the wanted keys.
     async fn scan(&mut self, cursor: u64) -> Result<(Option<u64>, Vec<Listed>)> {
-        // The count depends on the size of a batch, because the names and the replies about their sizes take memory, too.
-        let count = (self.room.choose_batch_bytes() / 512).to_string();
-        let reply = self.server.call(&["SCAN", &cursor.to_string(), "COUNT", &count]).await?;
-        let Some([next, Reply::Array(names)]) = reply.array() else {
-            return Err(self.server.reject_reply("SCAN"));
-        };
-        let next: u64 =
-            next.text().and_then(|text| text.parse().ok()).ok_or_else(|| self.server.reject_reply("SCAN"))?;
-
-        let mut names = Vec::from_iter(names.iter().filter_map(Reply::bytes));
+        let (next, mut names) = scan_names(&mut self.server, cursor, self.room).await?;
         names.retain(|name| !self.reads_only_importing || self.importing.contains(compute_slot(name)));
-        let sizes = self.measure(&names).await?;
-        Ok(((next != 0).then_some(next), names.into_iter().map(<[u8]>::to_vec).zip(sizes).collect()))
+        let sizes = self.measure(&Vec::from_iter(names.iter().map(Vec::as_slice))).await?;
+        Ok((next, names.into_iter().zip(sizes).collect()))
     }
 
     /// Returns the memory of each key. If the server refuses `MEMORY USAGE`, each key counts as a whole batch on a server with a

@@ -1,18 +1,17 @@
 //! The operation `close-slots`.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Instant;
 
 use tokio::time::sleep;
 
 use super::census::take_census;
-use super::migrate::{BATCH_KEYS, Key, Migration, list_keys};
+use super::migrate::{BATCH_KEYS, Key, LISTED_KEYS, Migration, count_keys};
+use super::moving_keys::MovingKeys;
 use super::plans::{Attempts, CHANGED, REPEAT, agree, carry_out, run_plan, send};
 use crate::connection::LONG_REPLY_TIMEOUT;
 use crate::error::{RepairError, Result};
-use crate::key_file::batch::quote_key;
 use crate::keys::reads::read_keys;
-use crate::keys::sizes::classify_key;
 use crate::replicas::Replicas;
 use crate::session::{NODE_WAIT, PAUSE, Session};
 use crate::terminal::Progress;
@@ -21,7 +20,6 @@ use rce_cluster::model::formats::{format_bytes, format_keys};
 use rce_cluster::model::slots::SlotSet;
 use rce_diagnosis::operations::arguments::CloseSlots;
 use rce_diagnosis::operations::decision::Harm;
-use rce_diagnosis::operations::huge_keys::find_pause;
 use rce_diagnosis::operations::key_access::list_databases;
 use rce_diagnosis::operations::nodes::find_target;
 use rce_diagnosis::operations::server_state::Reliance;
@@ -31,9 +29,6 @@ use rce_diagnosis::operations::topology::close_slots::{
 use rce_diagnosis::operations::topology::plan::{NodeCommand, Plan, Stop};
 
 const FAILURE: &str = "Some slots are still open.";
-
-/// The keys that exist on both the owner and the target of a migration, by database.
-type Doubles = BTreeMap<u32, BTreeSet<Key>>;
 
 pub(crate) async fn run(session: &mut Session, arguments: &CloseSlots) -> Result<()> {
     let owner = session.wait_for_node(&arguments.owner).await?;
@@ -118,23 +113,8 @@ async fn describe_keys(
     let migrate = migration.describe();
     migration.owner.check_permission(&migrate.words).await?;
 
-    let mut keys = 0u64;
-    let mut bytes = 0;
-    let mut harms = Vec::new();
-    for database in list_databases(&migration.info) {
-        migration.select(database).await?;
-        for slot in plan.terms.iter() {
-            for (key, size) in migration.measure_keys(slot).await? {
-                keys += 1;
-                bytes += size;
-                let size = classify_key(&mut migration.owner, &key, size, &SlotSet::new()).await?;
-                for node in [&migration.owner.target, &migration.target.target] {
-                    harms.extend(find_pause(&session.view, node, &quote_key(&key), size));
-                }
-            }
-        }
-    }
-
+    let MovingKeys { count: keys, bytes, mut harms } =
+        MovingKeys::measure(session, &mut migration, &plan.terms).await?;
     plan.summary += &format!(" Keys to move: {keys} ({}).", format_bytes(bytes));
     plan.commands.push(migrate);
     for server in [&migration.target, &migration.owner] {
@@ -171,17 +151,6 @@ async fn move_slots(
     target: NodeId,
 ) -> Result<()> {
     let databases = list_databases(&migration.info);
-    let mut doubles = Doubles::new();
-    for database in &databases {
-        migration.select(*database).await?;
-        for slot in slots.iter() {
-            doubles.entry(*database).or_default().append(&mut migration.find_doubles(slot).await?);
-        }
-    }
-    if doubles.values().any(|keys| !keys.is_empty()) {
-        save_doubles(session, &mut migration, &doubles, target).await?;
-    }
-
     let mut replicas = Replicas::find(session, &mut migration.target).await?;
     // This check comes before the first `MIGRATE`, so that a lagging replica stops the run before any key is deleted.
     replicas.require_copies(session).await?;
@@ -189,21 +158,31 @@ async fn move_slots(
     let mut moved = 0;
     let mut progress = Progress::new(session.terminal);
     for slot in slots.iter() {
-        for (database, doubles) in &doubles {
+        for database in &databases {
             migration.select(*database).await?;
-            let keys = migration.measure_keys(slot).await?;
-            let mut rest = &keys[..];
-            while !rest.is_empty() {
-                let batch = migration.choose_batch(rest, doubles);
-                move_batch(session, &mut migration, &mut replicas, batch, doubles.contains(&batch[0].0))
-                    .await?;
-                rest = &rest[batch.len()..];
-                moved += batch.len();
-                progress.report(|| format!("Moved {}.", format_keys(moved as u64)));
+
+            // The keys that have moved are gone from the owner, so each list has the next ones. The count ends the loop even if some stay.
+            let mut unlisted = count_keys(&mut migration.owner, slot).await?;
+            while unlisted > 0 {
+                let count = unlisted.min(LISTED_KEYS);
+                unlisted -= count;
+                let keys = migration.list_keys(slot, count).await?;
+                let doubles = migration.find_doubles(slot, &keys).await?;
+                save_doubles(session, &mut migration, &doubles, target).await?;
+
+                let mut rest = &keys[..];
+                while !rest.is_empty() {
+                    let batch = migration.choose_batch(rest, &doubles);
+                    let replaces = doubles.contains(&batch[0].0);
+                    move_batch(session, &mut migration, &mut replicas, batch, replaces).await?;
+                    rest = &rest[batch.len()..];
+                    moved += batch.len();
+                    progress.report(|| format!("Moved {}.", format_keys(moved as u64)));
+                }
             }
 
             // The slot must be empty before it changes owner, because the old owner then deletes the keys that it still has in it.
-            if !list_keys(&mut migration.owner, slot).await?.is_empty() {
+            if count_keys(&mut migration.owner, slot).await? > 0 {
                 return Err(RepairError::Failed(format!(
                     "{} still has keys in slot {slot}.",
                     migration.owner.target
@@ -261,24 +240,25 @@ fn explain(error: RepairError, migration: &Migration) -> RepairError {
     ))
 }
 
-/// Saves the values that the target has for keys which the owner has, too.
+/// Saves the values that the target has for keys of the selected database which the owner has, too.
 async fn save_doubles(
     session: &mut Session,
     migration: &mut Migration,
-    doubles: &Doubles,
+    doubles: &BTreeSet<Key>,
     target: NodeId,
 ) -> Result<()> {
+    if doubles.is_empty() {
+        return Ok(());
+    }
+
     let info = migration.target.read_info().await?;
     let origin = session.read_origin(&mut migration.target, &info).await?;
     migration.target.patience = LONG_REPLY_TIMEOUT;
 
-    for (database, names) in doubles {
-        migration.select(*database).await?;
-        // The keys are read one at a time, because a key is usually on both nodes when it was too large for MIGRATE.
-        for name in names {
-            let keys = read_keys(&mut migration.target, &info, &[name], &SlotSet::all()).await?;
-            session.save_dropped(&target.to_string(), &origin, *database, &keys).await?;
-        }
+    // The keys are read one at a time, because a key is usually on both nodes when it was too large for MIGRATE.
+    for name in doubles {
+        let keys = read_keys(&mut migration.target, &info, &[name], &SlotSet::all()).await?;
+        session.save_dropped(&target.to_string(), &origin, migration.database, &keys).await?;
     }
     Ok(())
 }

@@ -22,6 +22,9 @@ use rce_diagnosis::operations::topology::plan::NodeCommand;
 /// The most keys in one `MIGRATE`.
 pub(super) const BATCH_KEYS: usize = 100;
 
+/// The most names of keys that are listed at once, so that the memory does not grow with a slot.
+pub(super) const LISTED_KEYS: u64 = 50_000;
+
 pub(super) type Key = Vec<u8>;
 
 /// The two ends of a migration.
@@ -68,24 +71,47 @@ impl Migration {
         self.owner.select(database).await
     }
 
-    /// The keys of a slot on the owner, each with its size in bytes.
-    pub(super) async fn measure_keys(&mut self, slot: u16) -> Result<Vec<(Key, u64)>> {
-        let mut sizes = Vec::new();
-        for keys in list_keys(&mut self.owner, slot).await?.chunks(BATCH_KEYS) {
-            let names = Vec::from_iter(keys.iter().map(Vec::as_slice));
-            let measured = measure_keys(&mut self.owner, &names, &SlotSet::new()).await?;
-            sizes.extend(keys.iter().cloned().zip(measured));
+    /// Lists the first `count` keys of a slot on the owner, each with its size in bytes.
+    pub(super) async fn list_keys(&mut self, slot: u16, count: u64) -> Result<Vec<(Key, u64)>> {
+        if count == 0 {
+            return Ok(Vec::new());
         }
-        Ok(sizes)
+
+        let reply =
+            self.owner.call(&["CLUSTER", "GETKEYSINSLOT", &slot.to_string(), &count.to_string()]).await?;
+        let names = reply
+            .array()
+            .and_then(|keys| keys.iter().map(|key| Reply::bytes(key).map(<[u8]>::to_vec)).collect());
+        let names = names.ok_or_else(|| self.owner.reject_reply("CLUSTER GETKEYSINSLOT"))?;
+        self.add_sizes(names).await
     }
 
-    /// The keys of a slot that both nodes have.
-    pub(super) async fn find_doubles(&mut self, slot: u16) -> Result<BTreeSet<Key>> {
-        let arrived = BTreeSet::from_iter(list_keys(&mut self.target, slot).await?);
-        if arrived.is_empty() {
-            return Ok(arrived);
+    /// Adds to each name the size of that key on the owner, in bytes.
+    pub(super) async fn add_sizes(&mut self, names: Vec<Key>) -> Result<Vec<(Key, u64)>> {
+        let mut sizes = Vec::with_capacity(names.len());
+        for batch in names.chunks(BATCH_KEYS) {
+            let batch = Vec::from_iter(batch.iter().map(Vec::as_slice));
+            sizes.extend(measure_keys(&mut self.owner, &batch, &SlotSet::new()).await?);
         }
-        Ok(list_keys(&mut self.owner, slot).await?.into_iter().filter(|key| arrived.contains(key)).collect())
+        Ok(names.into_iter().zip(sizes).collect())
+    }
+
+    /// Finds those of the owner's `keys` in a slot that the target has, too. If one were missed, `MIGRATE` would refuse to overwrite it.
+    pub(super) async fn find_doubles(&mut self, slot: u16, keys: &[(Key, u64)]) -> Result<BTreeSet<Key>> {
+        let mut doubles = BTreeSet::new();
+        if count_keys(&mut self.target, slot).await? == 0 {
+            return Ok(doubles);
+        }
+
+        let importing = SlotSet::from_slots([slot]);
+        for batch in keys.chunks(BATCH_KEYS) {
+            let names = Vec::from_iter(batch.iter().map(|(name, _)| name.as_slice()));
+            // `EXISTS` would count a miss for each key, and lower the hit rate of the target.
+            let sizes = measure_keys(&mut self.target, &names, &importing).await?;
+            let found = names.into_iter().zip(sizes).filter(|(_, bytes)| *bytes > 0);
+            doubles.extend(found.map(|(name, _)| name.to_vec()));
+        }
+        Ok(doubles)
     }
 
     /// Returns the leading `keys` that fit into one `MIGRATE`. Either all or none of them are in `doubles`, because only those keys are
@@ -153,17 +179,9 @@ impl Migration {
     }
 }
 
-/// The names of all keys of a slot in the selected database.
-pub(super) async fn list_keys(server: &mut Connection, slot: u16) -> Result<Vec<Key>> {
-    let slot = slot.to_string();
-    let count = server.call_for_count(&["CLUSTER", "COUNTKEYSINSLOT", &slot]).await?;
-    if count == 0 {
-        return Ok(Vec::new());
-    }
-    let reply = server.call(&["CLUSTER", "GETKEYSINSLOT", &slot, &count.to_string()]).await?;
-    let keys =
-        reply.array().and_then(|keys| keys.iter().map(|key| Reply::bytes(key).map(<[u8]>::to_vec)).collect());
-    keys.ok_or_else(|| server.reject_reply("CLUSTER GETKEYSINSLOT"))
+/// Counts the keys of a slot in the selected database.
+pub(super) async fn count_keys(server: &mut Connection, slot: u16) -> Result<u64> {
+    server.call_for_count(&["CLUSTER", "COUNTKEYSINSLOT", &slot.to_string()]).await
 }
 
 /// Returns the first login that the target accepts, as arguments of `MIGRATE`. If it accepts none, the result is empty: our connection

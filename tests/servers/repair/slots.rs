@@ -246,6 +246,41 @@ fn first_error_of_migrate_and_a_signal_leave_all_keys_reachable() {
 }
 
 #[test]
+fn large_slot_moves_in_parts_and_each_doubled_key_is_saved() {
+    const KEYS: usize = 110_000;
+    skip_without_server!();
+    let cluster = boot(Cluster::of(3, 0));
+    let owner = cluster.primary(0);
+    let target = cluster.primary(1);
+    let operator = Operator::new();
+    let prefix = "x".repeat(100);
+    write_keys(&cluster, owner, "b", &prefix, KEYS);
+    // The owner has the slot of the tag `f`, too.
+    write_keys(&cluster, owner, "f", "", 1000);
+
+    mark(&cluster, target, "IMPORTING", owner);
+    let port = setting(&cluster, target, "port");
+    let doubled = Vec::from_iter((1..KEYS).step_by(5000).map(|number| format!("{{b}}{prefix}{number}")));
+    for key in &doubled {
+        assert_eq!(cluster.cli(owner, &["MIGRATE", "127.0.0.1", &port, key, "0", "5000", "COPY"]), "OK");
+        assert_eq!(cluster.cli(owner, &["SET", key, "newer"]), "OK");
+    }
+    // A reply with all names of the slot has 13 MB, and would end the connection.
+    set(&cluster, owner, "client-output-buffer-limit", "normal 9mb 0 0");
+
+    let printed =
+        operator.run(&format!("close-slots {owner} {target} --yes")).expect(0, "Both nodes had 22 keys");
+
+    assert!(printed.contains(&format!("Keys to move: {KEYS} ")), "{printed}");
+    assert_eq!([owner, target].map(|node| count_keys(&cluster, node)), [1000, KEYS]);
+    for key in &doubled {
+        assert_eq!(cluster.cli(target, &["GET", key]), "newer");
+    }
+    let saved = std::fs::read_dir(operator.path("")).unwrap().next().unwrap().unwrap().path();
+    assert_eq!(String::from_utf8_lossy(&std::fs::read(saved).unwrap()).matches("value").count(), 22);
+}
+
+#[test]
 fn owner_keeps_a_slot_whose_target_is_broken() {
     skip_without_server!();
     for fault in Fault::Killed.or_all() {
