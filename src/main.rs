@@ -195,7 +195,7 @@ async fn run_configured(command: Option<&Subcommand>, config: &Config, sources: 
             if sources.flags.contains_key("--log.level") {
                 subscriber.init();
             }
-            report(&run::check::check_live_nodes(config).await, check, &config.web)
+            report(&run::check::check_live_nodes(config, check.format).await, check, &config.web)
         }
         Some(Subcommand::Export(command)) => run::export::export(command, config, sources, &EXPORTED)
             .map_or_else(|error| fail(format!("{error:#}"), FAILED), |text| print(&text)),

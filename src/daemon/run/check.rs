@@ -11,7 +11,7 @@ use futures_util::future::join_all;
 
 use crate::cli::{CheckArguments, ReportFormat};
 use crate::run::known_names::fetch_names;
-use crate::run::output::print_error;
+use crate::run::output::{print_error, print_with_colours};
 use crate::storage::StateFile;
 use rce_analysis::history::History;
 use rce_analysis::poll_result::{
@@ -41,12 +41,15 @@ const MIGRATION_WATCH_SECONDS: f64 = 30.0;
 /// Runs all checks on all configured clusters at the same time. Polls twice, one interval apart, because rates and some findings need two
 /// polls. All keys are counted in between, and once more if some are orphaned.
 /// A slot that is open in both polls is watched until a key moves, for 30 seconds at most.
-pub async fn check_live_nodes(config: &Config) -> Vec<PollResult> {
+pub async fn check_live_nodes(config: &Config, format: ReportFormat) -> Vec<PollResult> {
     let context = PollerContext::default();
     let limit = ConcurrencyLimit::for_clusters(config.poll.timeout);
     let clusters = Vec::from_iter(config.clusters.iter().map(|cluster| Arc::new(shorten_limits(cluster))));
     let started = limit.join_all(clusters.iter().map(|cluster| poll_first(config, cluster, &context))).await;
     let (mut pollers, first_polls): (Vec<_>, Vec<_>) = started.into_iter().unzip();
+    if let [first] = &first_polls[..] {
+        show_first_poll(first, &config.web, format);
+    }
 
     let key_counts = pollers.iter_mut().zip(&first_polls);
     let key_counts = key_counts.map(|(poller, first)| poller.count_all_keys(choose_count_timeout(first)));
@@ -64,6 +67,17 @@ pub async fn check_live_nodes(config: &Config) -> Vec<PollResult> {
 
     join_all(results.iter_mut().map(|result| name_missing_pods(&config.web, result))).await;
     results
+}
+
+/// Prints the result of the first poll if a person waits at a terminal. Programs get only the final report.
+fn show_first_poll(first: &PollResult, web: &Web, format: ReportFormat) {
+    if matches!(format, ReportFormat::Json) || !std::io::stdout().is_terminal() {
+        return;
+    }
+
+    let text = choose_brief_options(choose_text_options(web, true)).render_first_poll(first);
+    // The exit code depends only on whether the final report can be written.
+    print_with_colours(&text, 0, 0);
 }
 
 /// Asks a running exporter for the names of the pods that do not reply, because DNS has no name for a pod that is gone.

@@ -1,10 +1,13 @@
 //! Which form of its report the built program prints on a real terminal and into a pipe.
 
-use std::process::Command;
+use std::io::{BufRead, BufReader};
+use std::process::{Command, Stdio};
 
 use crate::common::captures;
+use crate::common::fake_cluster::Served;
 use crate::common::golden::golden_output;
 use crate::common::ports::free_port;
+use crate::common::simulated_cluster::Cluster;
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_redis-cluster-exporter");
 
@@ -94,7 +97,10 @@ fn seed_that_does_not_reply_gets_one_message_with_the_typed_address() {
     let seed = format!("localhost:{}", free_port());
     let arguments = format!("redis://monitor:hunter2@{seed} --poll.interval 1s");
 
-    let screen = check_on_terminal(100, NO_COLOR, &arguments);
+    let (code, screen) = check_on_terminal(100, NO_COLOR, &arguments);
+    let (first_poll, report) = screen.split_once("Trying again in 1 s ...\n\n").expect(&screen);
+    assert!(!first_poll.contains("hunter2"), "{first_poll}");
+    let screen = (code, report.to_owned());
     let text = check_into_pipe("", &arguments);
     let json = check_into_pipe("", &format!("{arguments} --format json"));
 
@@ -109,6 +115,38 @@ fn seed_that_does_not_reply_gets_one_message_with_the_typed_address() {
     for (_, report) in [&screen, &text] {
         assert_eq!(report.trim_end().matches("\n\n").count(), 1, "{report}");
     }
+}
+
+#[test]
+fn terminal_gets_the_first_poll_before_the_second_one_begins() {
+    let mut served = Served::start(Cluster::healthy(3, 1).unassign(0..=99));
+    let line = format!("stty cols 200; {NO_COLOR} '{PROGRAM}' check {}", served.seed("m1"));
+    let mut script = Command::new("script");
+    script.env_clear().env("PATH", std::env::var("PATH").unwrap()).args(["-qec", &line, "/dev/null"]);
+    let mut child = script.stdin(Stdio::null()).stdout(Stdio::piped()).spawn().unwrap();
+    let mut lines = BufReader::new(child.stdout.take().unwrap()).lines().map(Result::unwrap);
+
+    let first_poll = Vec::from_iter(lines.by_ref().take_while(|line| !line.is_empty()));
+    served.change(|cluster| cluster.assign("m1", 0..=99));
+    let report = Vec::from_iter(lines);
+
+    child.wait().unwrap();
+    assert!(first_poll[0].starts_with("default: P1 "), "{first_poll:#?}");
+    assert!(first_poll[1].contains("slots_uncovered"), "{first_poll:#?}");
+    let last = first_poll.last().unwrap();
+    assert_eq!(last, "That is the first poll. Measuring rates and counting keys for 5 s ...");
+    assert!(!report[0].starts_with("default: P1 "), "{report:#?}");
+}
+
+#[test]
+fn pipe_and_json_get_only_the_final_report() {
+    let arguments = format!("localhost:{} --poll.interval 1s", free_port());
+
+    let (_, brief) = check_into_pipe("", &format!("{arguments} --format brief"));
+    let (_, json) = check_on_terminal(100, "", &format!("{arguments} --format json"));
+
+    assert_eq!(brief.matches("default: ").count(), 1, "{brief}");
+    serde_json::from_str::<serde_json::Value>(&json).expect(&json);
 }
 
 #[test]

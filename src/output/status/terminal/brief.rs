@@ -21,7 +21,7 @@ use crate::status::facts::urgency::Urgency;
 use crate::status::facts::verdict::{Verdict, compute_verdict};
 use rce_analysis::paste::PasteResult;
 use rce_analysis::poll_result::PollResult;
-use rce_cluster::model::formats::join_first;
+use rce_cluster::model::formats::{format_seconds, join_first};
 use rce_cluster::model::plural::format_count;
 use rce_diagnosis::checks::MIGRATION_STALLED;
 pub use screen::BriefOptions;
@@ -32,6 +32,9 @@ const MAX_DETAILED_CLUSTERS: usize = 3;
 
 /// Maximum number of healthy clusters that get a line each.
 const MAX_HEALTHY_CLUSTERS: usize = 10;
+
+/// Maximum number of problems that are listed after the first poll.
+const MAX_FIRST_PROBLEMS: usize = 5;
 
 /// Maximum number of faults of a `nodes.conf` that are listed.
 const MAX_REFUSALS: usize = 5;
@@ -58,6 +61,25 @@ impl BriefOptions {
         }
 
         screen.finish()
+    }
+
+    /// Returns the lines that precede the report on a terminal: the verdict of the first poll, the headlines of its most urgent problems,
+    /// and what `check` still measures.
+    pub fn render_first_poll(&self, result: &PollResult) -> String {
+        let mut screen = Screen::new(self);
+        screen.add_verdict(&list_verdict_parts(result, screen.style()));
+        for problem in list_problems(result).iter().take(MAX_FIRST_PROBLEMS) {
+            problems::add_headline(&mut screen, problem);
+        }
+
+        let interval = format_seconds(result.interval.as_secs_f64());
+        let work = if result.view.count_reachable() > 0 {
+            format!("Measuring rates and counting keys for {interval}")
+        } else {
+            format!("Trying again in {interval}")
+        };
+        screen.add_text("", &format!("That is the first poll. {work} ..."));
+        screen.finish() + "\n"
     }
 
     pub fn render_paste(&self, paste: &PasteResult) -> String {
