@@ -308,9 +308,11 @@ fn list_load() -> Vec<Panel> {
         graph("Errors by code", RATE)
             .about(
                 "Failed requests and refused logins of applications per second. The errors of the \
-                 exporter, redirects and other errors of normal operation are left out.",
+                 exporter, redirects and other errors of normal operation are left out. Each point is \
+                 the average of at least two minutes.",
             )
-            .series("{{error}}", sum("error", burst_rate("redis_node, error", "@node_request_errors_total")))
+            .series("{{error}}", sum("error", long_rate("redis_node, error", "@node_request_errors_total")))
+            .with_long_window()
             .runbooks(&["requests_failing"])
             .if_empty("No errors known"),
         start_response_time().nodes(peak(NODE, "@node_response_seconds")).series_as(
