@@ -338,7 +338,9 @@ impl Poller {
     async fn run_checks(&mut self, snapshots: Snapshots) -> PollResult {
         let settings = Arc::clone(&self.settings);
         let mut history = std::mem::take(&mut self.history);
-        let analysis = self.nodes.worker.run(snapshots.nodes.len(), move || {
+        // Members without an address are not queried, but take as long to check as the others.
+        let members = snapshots.joined.as_ref().map_or(0, |view| view.members.len());
+        let analysis = self.nodes.worker.run(members.max(snapshots.nodes.len()), move || {
             let analyze = || poll_result::analyze_snapshots(&settings, snapshots, &mut history);
             (catch_unwind(AssertUnwindSafe(analyze)), history)
         });
