@@ -267,8 +267,8 @@ groups:
 
       # Condition: rediscluster_check_firing{check="memory_exhaustion"} is 1 in two cases:
       # - A primary is close to its maxmemory, and cannot evict enough keys to make room.
-      # - The nodes on one host together use almost all memory of that host. A maxmemory excuses that only while the RSS stands
-      #   still.
+      # - The nodes on one host together use almost all memory of that host. A maxmemory excuses that up to 95 %, and only while the
+      #   RSS stands still.
       # The threshold for both cases is limits.memory_used_ratio (default 0.8).
       # Default limits: memory_used_ratio 0.8, host_memory_bytes (not set).
       # Hold: 5m, unless checks.memory_exhaustion.hold is set.
@@ -315,6 +315,8 @@ groups:
       # - Slots were assigned to another shard without their keys.
       # It also fires when a former primary has deleted writes that its successor never received, or when a primary restarts from an
       # older snapshot. For FLUSHALL, see keys_flushed.
+      # A node whose maxmemory-policy allows eviction may be a cache, so its loss causes keys_flushed or no alert. The exporter
+      # cannot see a loss that happened before it began to watch the cluster.
       # Default limits: none to configure.
       # Hold: 10s, unless checks.data_lost.hold is set.
       # Metrics: rediscluster_node_keys.
@@ -327,7 +329,7 @@ groups:
 
       # Condition: rediscluster_check_firing{check="shard_overloaded"} is 1. The main thread of a primary is busy almost all of the
       # time: rediscluster_node_busy_ratio is above limits.busy_ratio (default 0.9). In addition, at least half of its replies to
-      # the exporter are much slower than usual.
+      # the exporter take twice as long as usual, and limits.slow_reply_seconds (default 50 ms) longer.
       # Default limits: slow_reply_seconds 50ms, busy_ratio 0.9.
       # Hold: 2m, unless checks.shard_overloaded.hold is set.
       # Metrics: rediscluster_node_busy_ratio, rediscluster_node_response_seconds.
@@ -391,6 +393,7 @@ groups:
       # 50 MB behind its primary. Or its lag is more than half of the replication backlog, or of the output buffer that the primary
       # allows for a replica. The check also fires for a replica that cannot use the backlog at all, because its primary has refused
       # PSYNC.
+      # A lag of less than one second of writes is not compared with the backlog or the output buffer.
       # Default limits: replication_lag_critical_bytes 50MB, replication_lag_backlog_ratio 0.5,
       # replication_lag_output_buffer_ratio 0.5.
       # Hold: 1m, unless checks.replication_lag_critical.hold is set.
@@ -590,10 +593,11 @@ groups:
 
       # Condition: rediscluster_check_firing{check="node_slow"} is 1. rediscluster_node_response_seconds shows how long a node takes
       # to reply to the exporter. The alert has five possible reasons:
-      # - A node with clients stalls for 250 ms or more, again and again. rediscluster_node_stalls_total counts the stalls, and
-      #   node_stalled has their fixes.
-      # - Many replies are much slower than usual for this node. If most nodes are slow and their requests have fallen, suspect the
-      #   network.
+      # - A node with clients stalls for 250 ms or more, again and again: at least five times in five minutes, and for
+      #   limits.stalled_ratio (default 0.01) of that time. rediscluster_node_stalls_total counts the stalls, and node_stalled has
+      #   their fixes.
+      # - Of its last 40 replies, limits.slow_replies_ratio (default 0.1) take twice as long as usual, and limits.slow_reply_seconds
+      #   (default 50 ms) longer. If most nodes are slow and their requests have fallen, suspect the network.
       # - Bursts of traffic fill its network link.
       # - The latest reply took longer than limits.node_response_seconds (default 1 s).
       # - The disk is too slow for the AOF. The status page then shows delayed_fsyncs.
@@ -628,6 +632,7 @@ groups:
 
       # Condition: rediscluster_check_firing{check="memory_swapping"} is 1 when the resident memory (RSS) of a node is less than
       # limits.swapping_ratio (default 0.9) of its used memory. The rest is in swap, or was allocated and never written.
+      # A node that uses less than limits.swapping_used_bytes (default 1 GB) is not reported.
       # Default limits: swapping_ratio 0.9, swapping_used_bytes 1GB.
       # Hold: 5m, unless checks.memory_swapping.hold is set.
       # Metrics: rediscluster_node_memory_rss_bytes, rediscluster_node_memory_used_bytes.
@@ -657,7 +662,8 @@ groups:
 
       # Condition: rediscluster_check_firing{check="migration_stalled"} is 1 when a migration of slots from one primary (the source)
       # to another primary (the target) makes no progress or has failed. A slot is open while a node marks it as migrating or
-      # importing. By default, slots must be open for 15 minutes, and no key may have moved for 5 minutes.
+      # importing. By default, slots must be open for 15 minutes, and no key may have moved for 5 minutes. One minute is enough if
+      # requests get TRYAGAIN. A slot that is open on only one of the two nodes is reported without that wait.
       # Default limits: migration_stalled_seconds 15m, migration_idle_seconds 5m, migration_silent_seconds 1m,
       # migration_failed_seconds 1h.
       # Hold: 0s, unless checks.migration_stalled.hold is set.
@@ -677,6 +683,7 @@ groups:
       # - The target already uses more than limits.migration_target_memory_ratio (default 0.8) of its memory.
       # - The data that is still to come needs more than limits.migration_incoming_ratio (default 0.25) of the free memory of the
       #   target.
+      # In a cache, a target with an allkeys-* policy is not reported, because it evicts keys to make room.
       # Default limits: migration_target_memory_ratio 0.8, migration_incoming_ratio 0.25.
       # Hold: 5m, unless checks.migration_unsafe.hold is set.
       # Metrics: rediscluster_node_memory_used_bytes, rediscluster_node_memory_limit_bytes.
@@ -690,8 +697,9 @@ groups:
       # Condition: rediscluster_check_firing{check="orphaned_keys"} is 1. A primary has orphaned keys: keys in slots that it neither
       # owns nor imports. Usually an interrupted slot migration has left them behind. Before Redis 7.2, a replica also keeps the
       # keys of slots that its primary has lost. It is reported until these keys are restored.
-      # The exporter counts only the keys of the first database. If a node has keys in other databases (Valkey 9), the result of
-      # this check is unknown.
+      # The exporter counts the keys once per poll.sweep_interval (default 5 minutes), and limits.orphaned_keys_confirmations
+      # (default 2) counts in a row must find some. It counts only the keys of the first database. If a node has keys in other
+      # databases (Valkey 9), the result of this check is unknown.
       # Default limits: orphaned_keys_confirmations 2.
       # Hold: 30m, unless checks.orphaned_keys.hold is set.
       # Metrics: rediscluster_finding. Only the status page has the values.
@@ -766,6 +774,8 @@ groups:
       # Condition: rediscluster_check_firing{check="config_drift"} is 1 when nodes have different values for a setting that affects
       # failover, memory, replication or persistence. It is also 1 when an emergency value has stayed after its outage. That is a
       # value which the steps of another alert have asked for, such as cluster-require-full-coverage no.
+      # Settings that often differ on purpose are not compared, such as save and replica-priority. maxmemory is compared only within
+      # a shard, and appendonly only among the nodes of one role.
       # Default limits: none to configure.
       # Hold: 10m, unless checks.config_drift.hold is set.
       # Metrics: rediscluster_finding. Only the status page has the values.
@@ -867,7 +877,8 @@ groups:
       # failover than before. rediscluster_failover_traffic_ratio is the present rate of commands divided by the earlier rate. The
       # alert fires while this ratio stays below limits.failover_traffic_ratio (default 0.7). After a handover, the old primary must
       # also still redirect clients, or have done so until it stopped. Otherwise a job may simply have ended.
-      # The alert ends after an hour, unless the old primary still redirects clients.
+      # The exporter must have seen at least 20 commands per second on the shard for two minutes before the failover. The alert ends
+      # after an hour, unless the old primary still redirects clients.
       # Default limits: failover_traffic_ratio 0.7, failover_traffic_seconds 30s.
       # Hold: 3m, unless checks.failover_traffic_missing.hold is set.
       # Metrics: rediscluster_failover_traffic_ratio.
@@ -880,6 +891,8 @@ groups:
 
       # Condition: rediscluster_check_firing{check="full_within_hours"} is 1 when the memory or the connections of a node will reach
       # their limit within six hours. The alert also fires when a TLS certificate expires within six hours.
+      # A forecast needs steady growth, 30 minutes of history, and half of the limit in use. With less than two days of history, it
+      # looks at most 100 minutes ahead.
       # Default limits: none to configure.
       # Hold: 10m, unless checks.full_within_hours.hold is set.
       # Metrics: rediscluster_node_full_in_seconds.
@@ -897,6 +910,8 @@ groups:
       # - Applications that could log in before are refused.
       # - Clients do not follow the redirects of a node, or still use a node that was removed from the cluster.
       # - Fewer requests succeed than the minimum under expect in the configuration of the exporter.
+      # A share counts only from limits.errors_per_second (default 0.5) on. Some errors never count, and those that are older than
+      # the exporter cause client_errors instead.
       # Default limits: expect (not set), failed_requests_ratio 0.05, failed_command_ratio 0.5, errors_per_second 0.5,
       # ignored_error_codes [], ignored_error_commands [].
       # Hold: 2m, unless checks.requests_failing.hold is set.
@@ -913,7 +928,8 @@ groups:
       # Condition: rediscluster_check_firing{check="keys_flushed"} is 1 in two cases:
       # - FLUSHALL or FLUSHDB has removed most keys of a primary within the last limits.flush_recent_seconds (default 15 minutes).
       # - A shard has lost data, and its maxmemory-policy allows eviction. If the data is no cache, follow data_lost.
-      # Keys that expire within ten minutes do not count. Neither do the keys of a cache.
+      # Keys that expire within ten minutes do not count. Neither do the keys of a cache. A cache has a maxmemory and an allkeys-*
+      # policy, or a volatile-* policy that it needs because it is nearly full or evicts.
       # The exporter cannot see a flush that happened before it began to watch the cluster.
       # Default limits: flush_recent_seconds 15m.
       # Hold: 10s, unless checks.keys_flushed.hold is set.
@@ -928,6 +944,7 @@ groups:
       # Condition: rediscluster_check_firing{check="node_saturated"} is 1. The main thread of a node is busy almost all of the time:
       # rediscluster_node_busy_ratio is above limits.busy_ratio (default 0.9). The alert names the command or activity that takes
       # most of the time.
+      # A thread that only waits for its disk counts only if the replies are slow, too.
       # Default limits: busy_ratio 0.9.
       # Hold: 5m, unless checks.node_saturated.hold is set.
       # Metrics: rediscluster_node_busy_ratio.
@@ -943,7 +960,8 @@ groups:
     rules:
 
       # Condition: rediscluster_check_firing{check="fragmentation_elevated"} is 1 when the mem_fragmentation_ratio of a node is
-      # above limits.fragmentation_elevated_ratio (default 1.3).
+      # above limits.fragmentation_elevated_ratio (default 1.3). The node must also waste more than limits.fragmentation_bytes
+      # (default 100 MB), and more than limits.fragmentation_used_ratio (default 0.1) of its used memory.
       # This is an early warning for fragmentation_high.
       # Default limits: fragmentation_elevated_ratio 1.3, fragmentation_bytes 100MB, fragmentation_used_ratio 0.1.
       # Hold: 1h, unless checks.fragmentation_elevated.hold is set.
@@ -960,6 +978,8 @@ groups:
       # Condition: rediscluster_check_firing{check="gossip_rate_high"} is 1 when a node sends far more messages over the cluster bus
       # than the number of nodes and cluster-node-timeout explain. It is also 1 when a node sends more than
       # limits.publish_bytes_per_second (default 10 MB) for PUBLISH. Before Valkey 9.1, and on Redis, these bytes are an estimate.
+      # Far more is limits.gossip_factor (default 3) times the expected rate. Above limits.gossip_messages_per_second (default 500),
+      # any rate above the expected one counts. A node is not reported while it takes part in a reshard.
       # Default limits: gossip_factor 3, gossip_messages_per_second 500, gossip_messages_critical_per_second 1000,
       # publish_bytes_per_second 10MB.
       # Hold: 30m, unless checks.gossip_rate_high.hold is set.
@@ -1002,6 +1022,8 @@ groups:
       # Condition: rediscluster_check_firing{check="load_imbalanced"} is 1 when one primary has more memory, keys or commands than
       # the average of all primaries, by more than limits.load_imbalance_ratio. The default is 0.2, which means 20 % above the
       # average.
+      # A small or idle cluster is not reported. Each load counts only if its average is at least 100 MB of data, 100,000 keys, or
+      # 1000 requests of applications per second.
       # If the servers have cluster-slot-stats-enabled, hottest_slots in the finding lists the slots with the most CPU time and
       # network traffic. While no load is measured, it lists the slots with the most keys.
       # Default limits: load_imbalance_ratio 0.2.
@@ -1016,6 +1038,20 @@ groups:
 
       # Condition: rediscluster_check_firing{check="config_risky"} is 1 when a server setting does not fit the load or the size of
       # this cluster. The finding names each setting, and why its value is risky.
+      # maxmemory 0
+      #     is reported if: The nodes of a host use more than half of its memory. Or a node uses more than 1 GB, and
+      #     limits.host_memory_bytes is not set.
+      # repl-backlog-size
+      #     is reported if: It holds less than limits.backlog_write_seconds (default 1 minute) of writes, and the hosts have memory
+      #     for more.
+      # client-output-buffer-limit
+      #     is reported if: A replica would exceed it during a full sync, and the hosts have memory for more.
+      # cluster-node-timeout
+      #     is reported if: It is below 2 s or above 60 s.
+      # min-replicas-to-write
+      #     is reported if: The loss of one replica would stop all writes of a primary.
+      # repl-diskless-sync-delay
+      #     is reported if: It holds back full syncs for five minutes or more.
       # Default limits: backlog_write_seconds 1m, ignored_risky_settings [].
       # Hold: 10m, unless checks.config_risky.hold is set.
       # Metrics: rediscluster_finding. Only the status page has the values.
@@ -1047,6 +1083,8 @@ groups:
       # - a primary and all its replicas, or
       # - at least half of the primaries that own slots. Without these primaries, no majority (quorum) is left to vote for a
       #   failover.
+      # A host is the address that a node announces. An address behind NAT does not count, and neither does a cluster that is all on
+      # loopback. Only Valkey reports zones, and the nodes must be in at least two.
       # Default limits: none to configure.
       # Hold: 1h, unless checks.failure_domain_risk.hold is set.
       # Metrics: rediscluster_shard_domain_failures_survived.
@@ -1195,6 +1233,7 @@ groups:
       # - the CPU time of the main thread
       # - the replication backlog, or the output buffer that a replica needs during a full sync
       # The alert also fires when that output buffer is already too small for the next full sync.
+      # A forecast for a week needs steady growth, three days of history, and half of the limit in use.
       # Default limits: none to configure.
       # Hold: 1h, unless checks.full_within_days.hold is set.
       # Metrics: rediscluster_node_full_in_seconds.
@@ -1208,6 +1247,7 @@ groups:
       # Condition: rediscluster_check_firing{check="client_errors"} is 1 when a node keeps replying with errors, but applications do
       # not seem to be affected. For example, the command has always failed about as often, or a forgotten client logs in with an
       # old password.
+      # A node with fewer errors than limits.errors_per_second (default 0.5) is not reported.
       # Default limits: errors_per_second 0.5, ignored_error_codes [], ignored_error_commands [].
       # Hold: 30m, unless checks.client_errors.hold is set.
       # Metrics: rediscluster_node_request_errors_total.
