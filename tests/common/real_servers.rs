@@ -272,6 +272,11 @@ impl Cluster {
         self.password.as_deref()
     }
 
+    /// The client program, with the options that these nodes need.
+    pub fn cli_program(&self) -> &str {
+        &self.cli
+    }
+
     /// Addresses of the nodes: first those that were primaries at boot.
     pub fn nodes(&self) -> &[String] {
         &self.nodes

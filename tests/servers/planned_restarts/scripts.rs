@@ -5,7 +5,7 @@ use std::fs::Permissions;
 use std::io::Write;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Command, ExitStatus};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::{JoinHandle, sleep, spawn};
@@ -15,6 +15,7 @@ use serde_json::Value as Json;
 use tempfile::TempDir;
 
 use crate::campaign::load::LoadGenerator;
+use crate::common::authority::Authority;
 use crate::common::exporter::{CLUSTER, Exporter};
 use crate::common::real_servers::{Cluster, available, await_that, cli_program, server};
 
@@ -79,7 +80,7 @@ impl Tools {
              while [[ -e /proc/$pid/exe ]]; do sleep 0.02; done\n\
              REDIS_SERVER={} REDIS_CLI={} exec {}/scripts/cluster start {nodes} $port\n",
             server(),
-            cli_program(),
+            cluster.cli_program(),
             env!("CARGO_MANIFEST_DIR"),
             nodes = nodes.display(),
         );
@@ -99,15 +100,20 @@ impl Tools {
 
     /// Runs a script, and returns what it printed.
     fn run(&self, name: &str, arguments: &[&str]) -> String {
+        let (status, text) = self.try_run(name, arguments);
+        assert!(status.success(), "{name} {arguments:?}: {status}\n{text}");
+        text
+    }
+
+    /// Runs a script that may fail, and returns its exit status and what it printed.
+    fn try_run(&self, name: &str, arguments: &[&str]) -> (ExitStatus, String) {
         let path = format!("{}:{}", self.dir.path().display(), std::env::var("PATH").unwrap_or_default());
         let mut command = Command::new("timeout");
         let output = command.arg("300").arg(self.path(name)).args(arguments).env("PATH", path).output();
         let output = output.expect("the script");
 
         let text = [output.stdout, output.stderr].map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
-        let text = text.concat();
-        assert!(output.status.success(), "{name} {arguments:?}: {}\n{text}", output.status);
-        text
+        (output.status, text.concat())
     }
 }
 
@@ -197,6 +203,52 @@ fn restart_all_nodes(script: &str) {
         }
         report("restart in the order of the addresses", &load);
     }
+}
+
+#[test]
+fn documented_script_takes_a_configuration_with_tls_and_restarts_only_older_servers() {
+    if !available(&server()) || !available("jq") {
+        return;
+    }
+
+    let authority = Authority::new();
+    let (certificate, key) = authority.issue("node", "redis.test");
+    let [certificate, key, ca] =
+        [certificate, key, authority.path("ca.pem")].map(|path| path.display().to_string());
+    let cluster = Cluster::of(3, 1)
+        .node_timeout_ms(3000)
+        .conf("appendonly yes\nport 0\ntls-port {port}\ntls-cluster yes\ntls-replication yes")
+        .conf(&format!("tls-ca-cert-file {ca}\ntls-cert-file {certificate}\ntls-key-file {key}"))
+        .cli_options(&format!("--tls --cacert {ca} --cert {certificate} --key {key}"))
+        .boot();
+    let list_pids = || BTreeSet::from_iter(cluster.nodes().iter().map(|node| cluster.pid(node)));
+    let first_pids = list_pids();
+
+    let tools = Tools::new(&cluster);
+    let seed = cluster.primary(0);
+    tools.add(
+        "config.yaml",
+        &format!(
+            "defaults: {{tls: {{ca_file: {ca}, cert_file: {certificate}, key_file: {key}, server_name: redis.test}}}}\n\
+             clusters: [{{name: a, seeds: ['{seed}']}}, {{name: b, seeds: ['{seed}']}}]\n"
+        ),
+    );
+    let config = format!("--config.file={}", tools.path("config.yaml").display());
+    let restart_below = |version: &str| {
+        let arguments =
+            [config.as_str(), "--cluster.name", "a", "--below-version", version, "--", "restart-node"];
+        tools.run("rolling-restart", &arguments)
+    };
+
+    let (status, output) = tools.try_run("rolling-restart", &[&config, "--", "restart-node"]);
+    assert!(!status.success(), "{output}");
+    assert!(output.contains("--cluster.name"), "{output}");
+
+    let output = restart_below("6.0.0");
+    assert_eq!(list_pids(), first_pids, "{output}");
+
+    let output = restart_below("99.0.0");
+    assert!(list_pids().is_disjoint(&first_pids), "{output}");
 }
 
 #[test]
