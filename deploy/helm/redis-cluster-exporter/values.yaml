@@ -131,12 +131,12 @@ alertmanagerConfig:
   enabled: false
   # Labels for the AlertmanagerConfig. Set the labels by which your Alertmanager selects AlertmanagerConfigs.
   labels: {}
-  # The services that receive the alerts: slack, pagerduty, opsgenie, teams or email. You can limit an entry to one priority. For
-  # example, `[P1=pagerduty, slack]` sends P1 alerts to PagerDuty, and all other alerts to Slack.
+  # The services that receive the alerts: slack, pagerduty, opsgenie, teams, email or webhook. You can limit an entry to one
+  # priority. For example, `[P1=pagerduty, slack]` sends P1 alerts to PagerDuty, and all other alerts to Slack.
   receivers: [slack]
   # The name of an existing Secret with the credentials of the receivers. The Secret needs one key for each receiver that you use:
-  # `slack.url`, `pagerduty.key`, `opsgenie.key`, `teams.url` or `email.password`. If the name is empty, the Secret must have the
-  # same name as the AlertmanagerConfig.
+  # `slack.url`, `pagerduty.key`, `opsgenie.key`, `teams.url`, `email.password` or `webhook.url`. If the name is empty, the Secret
+  # must have the same name as the AlertmanagerConfig.
   existingSecret: ""
   # More settings for each receiver, with the field names of an AlertmanagerConfig. An example is `email: {to:
   # oncall@example.com}`. The receiver `email` needs `to`. It also needs `from` and `smarthost`, unless Alertmanager has defaults

@@ -64,7 +64,7 @@ pub enum Scrape {
 /// Arguments for the receivers of Alertmanager.
 #[derive(Args, Clone)]
 pub struct ReceiverArguments {
-    /// Where alerts go: slack, pagerduty, opsgenie, teams or email; for one priority as in P1=pagerduty. Can be repeated
+    /// Where alerts go: slack, pagerduty, opsgenie, teams, email or webhook; for one priority as in P1=pagerduty. Can be repeated
     #[arg(long, value_name = "[PRIORITY=]NAME", value_delimiter = ',')]
     pub receiver: Vec<ReceiverChoice>,
     /// Recipients of e-mail, separated by commas
@@ -111,7 +111,8 @@ fn parse_smtp_server(text: &str) -> Result<String, &'static str> {
 
 /// The labels that distinguish the recorded series. Users may not set them, because series with equal labels would make Prometheus drop the
 /// result of the rule.
-const RECORDED_LABELS: [&str; 5] = ["redis_cluster", "instance", "cmd", "db", "role"];
+const RECORDED_LABELS: [&str; 8] =
+    ["redis_cluster", "instance", "cmd", "db", "role", "err", "quantile", "event_name"];
 
 fn parse_directory(text: &str) -> Result<PathBuf, &'static str> {
     let has_port = text.rsplit_once(':').is_some_and(|(_, port)| port.parse::<u16>().is_ok());

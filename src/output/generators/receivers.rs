@@ -28,7 +28,7 @@ pub struct Integration {
 pub const EMAIL: &str = "email";
 pub const OPSGENIE: &str = "opsgenie";
 
-pub(crate) static INTEGRATIONS: [Integration; 5] = [
+pub(crate) static INTEGRATIONS: [Integration; 6] = [
     Integration {
         name: "slack",
         keys: ["slack_configs", "slackConfigs"],
@@ -90,6 +90,14 @@ update_alerts: true",
         secret: "the password for the mail server, without a line end,",
         fields: "headers:\n  Subject: TEMPLATE(email.subject)\ntext: TEMPLATE(email.text)\nhtml: TEMPLATE(email.html)",
     },
+    Integration {
+        name: "webhook",
+        keys: ["webhook_configs", "webhookConfigs"],
+        secret_fields: ["url_file", "urlSecret"],
+        secret_file: "webhook.url",
+        secret: "the URL that gets the alerts as JSON (needs Alertmanager 0.26 or later)",
+        fields: "",
+    },
 ];
 
 impl Integration {
@@ -109,7 +117,8 @@ impl Integration {
             .filter(|line| has_dashboard || !line.contains("LINK(dashboard_url)"))
             .join("\n");
         let fields = replace_calls(&fields, "LINK(", link);
-        format!("send_resolved: true\n{}", replace_calls(&fields, "TEMPLATE(", write_template))
+        let fields = replace_calls(&fields, "TEMPLATE(", write_template);
+        format!("send_resolved: true\n{fields}").trim_end().to_owned()
     }
 }
 

@@ -56,6 +56,7 @@ fn each_priority_has_its_receivers_with_their_secrets() {
         ("/receivers/1/pagerdutyConfigs/0/routingKey", "pagerduty.key"),
         ("/receivers/1/slackConfigs/0/apiURL", "slack.url"),
         ("/receivers/2/opsgenieConfigs/0/apiKey", "opsgenie.key"),
+        ("/receivers/2/webhookConfigs/0/urlSecret", "webhook.url"),
         ("/receivers/3/msteamsv2Configs/0/webhookURL", "teams.url"),
         ("/receivers/3/emailConfigs/0/authPassword", "email.password"),
     ] {
@@ -63,7 +64,7 @@ fn each_priority_has_its_receivers_with_their_secrets() {
     }
 
     let sizes = list(&spec["receivers"]).iter().map(|receiver| receiver.as_object().unwrap().len() - 1);
-    assert_eq!(Vec::from_iter(sizes), [0, 2, 1, 2, 0]);
+    assert_eq!(Vec::from_iter(sizes), [0, 2, 2, 2, 0]);
     assert_eq!(at(spec, "/receivers/4/name"), at(spec, "/route/routes/0/receiver"));
     assert_eq!(
         *at(spec, "/route/routes/2/groupBy"),

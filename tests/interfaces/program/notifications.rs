@@ -1,4 +1,4 @@
-//! Notifications as people get them: a real Alertmanager sends the exporter's texts to mocks of the five services.
+//! Notifications as people get them: a real Alertmanager sends the exporter's texts to mocks of the services.
 
 mod alertmanager;
 mod faults;
@@ -213,6 +213,24 @@ fn alert_about_clients_does_not_join_the_group_of_another_alert() {
 
         assert_eq!(alertmanager.send(&[failing])["slack"].title, format!("P2 {CLUSTER}: Requests fail."));
     }
+}
+
+#[test]
+fn webhook_gets_the_alert_and_its_end() {
+    let program = tool("RCE_ALERTMANAGER", "alertmanager");
+    if !available(&program) {
+        return;
+    }
+    let alertmanager = Alertmanager::start(&program, &["webhook"]);
+    let mut alert = to_alert("RedisClusterNodeFailed", "P2", "Node has failed.", "exporter.example");
+
+    let firing = alertmanager.send(&[alert.clone()]);
+    alert["endsAt"] = json!("2020-01-01T01:00:00Z");
+    let resolved = alertmanager.send(&[alert]);
+
+    assert_eq!(firing["webhook"].title, "Node has failed.");
+    assert_eq!(firing["webhook"].level, "firing");
+    assert_eq!(resolved["webhook"].level, "resolved");
 }
 
 #[test]

@@ -1,4 +1,4 @@
-# With kube-prometheus-stack: alerts go to all five services, and their links to an Ingress.
+# With kube-prometheus-stack: alerts go to all services, and their links to an Ingress.
 releaseLabel: kube-prometheus-stack
 exporterUrl: https://redis.example.com/
 grafanaUrl: https://grafana.example.com/
@@ -7,7 +7,7 @@ prometheusRule: { enabled: true }
 alertmanagerConfig:
   enabled: true
   existingSecret: redis-alerts
-  receivers: [P1=pagerduty, P1=slack, P2=opsgenie, teams, email]
+  receivers: [P1=pagerduty, P1=slack, P2=opsgenie, P2=webhook, teams, email]
   fields:
     email: { to: cache@example.com, from: alerts@example.com, smarthost: "mail.example.com:587", authUsername: alerts }
     opsgenie: { apiURL: "https://api.eu.opsgenie.com/" }

@@ -67,7 +67,7 @@ pub(super) fn list_receiver_tasks(receivers: &Receivers, secrets: &Path) -> Vec<
 pub(super) fn format_test_page(receivers: &Receivers, target: &str, grafana: Option<&str>) -> String {
     let Some(priority) = Severity::ALL.into_iter().find(|it| !receivers.list_integrations(*it).is_empty())
     else {
-        return "To send alerts to Slack, PagerDuty, Opsgenie, Teams or by e-mail, run this again with --receiver.\n"
+        return "To send alerts to Slack, PagerDuty, Opsgenie, Teams, e-mail or a webhook, run this again with --receiver.\n"
             .to_owned();
     };
 

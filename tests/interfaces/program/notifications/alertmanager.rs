@@ -37,6 +37,9 @@ impl Message {
         let (service, prefix, [title, text, level]) = match path.split('/').nth(1)? {
             "slack" => ("slack", "/attachments/0", ["title", "text", "color"]),
             "teams" => ("teams", "/attachments/0/content/body", ["0/text", "1/text", "0/color"]),
+            "webhook" => {
+                ("webhook", "", ["commonAnnotations/headline", "commonAnnotations/finding", "status"])
+            }
             "pagerduty" => ("pagerduty", "/payload", ["summary", "custom_details/firing", "severity"]),
             _ if path.contains("/message") || path.contains("/description") => return None,
             _ => ("opsgenie", "", ["message", "description", "priority"]),
