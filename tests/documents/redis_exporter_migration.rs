@@ -3,6 +3,7 @@
 
 pub(crate) mod counterparts;
 
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
@@ -22,6 +23,12 @@ use serde_json::{Value, json};
 
 const RULES: &str = "alerts/migration/redis-exporter.rules.yml";
 const GUIDE: &str = "docs/reference/redis-exporter.md";
+
+/// The names in a real scrape of redis_exporter. The head of the file tells how it was made.
+const SCRAPED_FAMILIES: &str = include_str!("../data/redis-exporter-families.txt");
+
+/// The mixin of redis_exporter records this ratio from two other metrics, so no scrape has it.
+const MIXIN_RATIO: &str = "redis_memory_fragmentation_ratio";
 
 /// A key of the first shard.
 const STREAM: &str = "orders:{b}";
@@ -80,18 +87,35 @@ fn rules() -> String {
     text + &commands
 }
 
+fn list_scraped_families() -> Vec<&'static str> {
+    SCRAPED_FAMILIES.lines().filter(|line| !line.starts_with('#')).collect()
+}
+
 /// The tables at the end of the guide.
 fn tables() -> String {
+    let scraped = list_scraped_families();
+    let (recorded, mut missing): (Vec<&str>, Vec<&str>) =
+        scraped.iter().partition(|name| METRICS.iter().any(|metric| metric.name == **name));
+    missing.retain(|name| OTHER_METRICS.iter().all(|(other, ..)| other != name));
+
     let mut text = format!(
-        "## Metrics\n\nThe [recording rules](../../{RULES}) provide {} metrics of redis_exporter under their old names.\n\
+        "## Metrics\n\nA [scrape of redis_exporter](../../tests/data/redis-exporter-families.txt) had {} metric families. The\n\
+         [recording rules](../../{RULES}) provide {} of them under their old names.\n\
          Each rule shows the new metric from which the old metric is computed. The metrics in this table have no rule, because the\n\
          new metric has a different meaning. Change your queries to the new metric.\n\n\
          | old metric (redis_exporter) | new metric | difference |\n|---|---|---|\n",
-        METRICS.len()
+        scraped.len(),
+        recorded.len()
     );
     for (name, query, difference) in OTHER_METRICS {
         text += &format!("| `{name}` | `{query}` | {difference} |\n");
     }
+
+    text += &format!(
+        "\n### Metrics without a rule\n\nA panel or an alert that uses one of these {} families gets no data.\n\n```text\n{}\n```\n",
+        missing.len(),
+        missing.join("\n")
+    );
 
     text += "\n## Alerts\n\nThe table lists alerts that are often used with redis_exporter, and the alerts of redis-cluster-exporter\n\
              that replace them.\n\n\
@@ -133,6 +157,16 @@ fn queries_use_exported_metrics() {
             assert!(metrics::all_metrics().any(|metric| metric.full_name() == name), "no metric {name}");
         }
     }
+}
+
+#[test]
+fn each_rule_records_a_name_that_redis_exporter_has() {
+    let scraped = list_scraped_families();
+
+    for metric in METRICS.iter().filter(|metric| metric.name != MIXIN_RATIO) {
+        assert!(scraped.contains(&metric.name), "{}", metric.name);
+    }
+    assert_eq!(BTreeSet::from_iter(METRICS.iter().map(|metric| metric.name)).len(), METRICS.len());
 }
 
 #[test]
@@ -251,6 +285,16 @@ fn use_keys(cluster: &Cluster, primary: &str) {
     panic!("no key belongs to {primary}");
 }
 
+/// Causes an error, a latency spike, a slow command and a save, without which some metrics have no series.
+fn cause_rare_events(cluster: &Cluster, primary: &str) {
+    cluster.all(&["CONFIG", "SET", "latency-monitor-threshold", "10"]);
+    for node in cluster.nodes() {
+        cluster.cli(node, &["EVAL", "for i = 1, 2e7 do end", "0"]);
+        cluster.cli(node, &["BGSAVE"]);
+    }
+    assert!(cluster.cli(primary, &["LLEN", STREAM]).contains("WRONGTYPE"));
+}
+
 #[test]
 fn recorded_values_are_those_of_redis_exporter() {
     if !["redis-server", "prometheus", "prometheus-redis-exporter"].into_iter().all(available) {
@@ -262,10 +306,11 @@ fn recorded_values_are_those_of_redis_exporter() {
     let replica = cluster.replica(0);
     use_keys(&cluster, primary);
     fill_stream(&cluster, primary, STREAM);
+    cause_rare_events(&cluster, primary);
 
     // With watched keys, hits and misses leave out the reads of the exporter. So these keys have an entry of their own.
     let yaml = format!(
-        "clusters: [{{name: e2e, seeds: ['{primary}'], command_stats: true}}, \
+        "clusters: [{{name: e2e, seeds: ['{primary}'], command_stats: true, latency_stats: true}}, \
          {{name: keys, seeds: ['{primary}'], watched_keys: ['{STREAM}']}}]\n"
     );
     let exporter = Exporter::with_file_and(&yaml, &["--poll.interval", "1s", "--poll.timeout", "900ms"]);
@@ -274,22 +319,32 @@ fn recorded_values_are_those_of_redis_exporter() {
         &rules().replace("interval: 15s", "interval: 1s").replace("interval: 30s", "interval: 1s"),
     );
 
-    for (node, role) in [(primary, "role=\"master\""), (replica, "role=\"slave\"")] {
-        let theirs = RedisExporter::start(node);
-        for metric in &METRICS {
+    let nodes = [(primary, "role=\"master\""), (replica, "role=\"slave\"")];
+    let peers = nodes.map(|(node, _)| RedisExporter::start(node));
+    // An older redis_exporter or server lacks some of the metrics.
+    let first_scrapes = peers.iter().map(RedisExporter::scrape).join("");
+    let is_known = |name: &str| name == MIXIN_RATIO || scraped(&first_scrapes, name, None).is_some();
+    let known = Vec::from_iter(METRICS.iter().filter(|metric| is_known(metric.name)));
+    assert!(known.len() > 100, "only {} metrics can be compared", known.len());
+
+    for ((node, role), theirs) in nodes.into_iter().zip(&peers) {
+        for metric in &known {
             // A replica redirects the reads of redis_exporter.
             let is_of_keys =
                 metric.name.starts_with("redis_key_") || metric.name.starts_with("redis_stream_");
             if is_of_keys && node == replica {
                 continue;
             }
-            // The redis_exporter of Debian 12 is older than this metric.
-            if metric.name == "redis_stream_group_lag" && !theirs.scrape().contains(metric.name) {
+            // Each scrape of redis_exporter opens a connection, whose buffers outweigh those of the few other clients.
+            if metric.name == "redis_mem_clients_normal" {
                 continue;
             }
 
             let label = metric.labels.first().map(|label| match label[0] {
+                "cmd" if metric.labels.len() > 1 => "cmd=\"eval\",quantile=\"99.9\"",
                 "cmd" => "cmd=\"get\"",
+                "err" => "err=\"WRONGTYPE\"",
+                "event_name" => "event_name=\"command\"",
                 "db" => "db=\"db0\"",
                 _ => role,
             });
@@ -302,11 +357,7 @@ fn recorded_values_are_those_of_redis_exporter() {
             }
             let query = format!("{}{{{matchers}}}", metric.name);
 
-            let name = match metric.name {
-                // The mixin of redis_exporter records this ratio from two other metrics.
-                "redis_memory_fragmentation_ratio" => "redis_mem_fragmentation_ratio",
-                name => name,
-            };
+            let name = if metric.name == MIXIN_RATIO { "redis_mem_fragmentation_ratio" } else { metric.name };
 
             // Both are absent, as the state of the link is on a primary, or both have about the same value.
             await_that(&format!("{query} is that of redis_exporter"), || {

@@ -33,6 +33,8 @@ const NO_ADDRESS: &str = "redis.addr is empty, so redis_exporter gets its target
 const COMMAND_STATS: &str = "    \
     # Metrics of each command, which are most of the series of redis_exporter. Remove this line if no dashboard uses them.
     command_stats: true
+    # Turn this on if a dashboard uses redis_latency_percentiles_usec. It adds three series for each command and node.
+    #latency_stats: true
 ";
 
 const WITHHELD_USER: &str = "    # Warning: the user name is left out, because it may be the password. Add `username` if the cluster has such a user.\n";

@@ -23,7 +23,11 @@ impl Metric {
 /// How a label of redis_exporter is made, as `label_replace` takes it: name, value, label here, pattern for its value.
 pub(crate) type Label = [&'static str; 4];
 
-const COMMAND: &[Label] = &[["cmd", "$1", "command", "(.+)"]];
+const COMMAND_NAME: Label = ["cmd", "$1", "command", "(.+)"];
+const COMMAND: &[Label] = &[COMMAND_NAME];
+const PERCENTILE: &[Label] = &[COMMAND_NAME, ["quantile", "$1", "percentile", "(.+)"]];
+const ERROR: &[Label] = &[["err", "$1", "error", "(.+)"]];
+const EVENT: &[Label] = &[["event_name", "$1", "event", "(.+)"]];
 const DATABASE: &[Label] = &[["db", "db$1", "db", "(.+)"]];
 const DATABASE_0: Label = ["db", "db0", "key", "(?s).+"];
 const STREAM_NAME: Label = ["stream", "$1", "key", "(?s)(.+)"];
@@ -45,8 +49,8 @@ const fn divided(name: &'static str, query: &'static str, labels: &'static [Labe
     Metric { name, query, labels, kept_labels: &[] }
 }
 
-/// The metrics of its dashboards and alerts, and of Redis Cluster.
-pub(crate) const METRICS: [Metric; 73] = [
+/// The metrics of redis_exporter whose values this exporter has, too.
+pub(crate) const METRICS: [Metric; 134] = [
     metric("redis_up", "rediscluster_node_up"),
     metric("redis_uptime_in_seconds", "rediscluster_node_uptime_seconds"),
     metric("redis_cluster_state", "rediscluster_node_cluster_state_ok"),
@@ -140,6 +144,107 @@ pub(crate) const METRICS: [Metric; 73] = [
         .keeping(&["group"]),
     divided("redis_stream_group_consumers", "rediscluster_stream_group_consumers", STREAM)
         .keeping(&["group"]),
+    metric("redis_allocator_active_bytes", "rediscluster_node_memory_allocator_active_bytes"),
+    metric("redis_allocator_allocated_bytes", "rediscluster_node_memory_allocator_allocated_bytes"),
+    metric("redis_allocator_resident_bytes", "rediscluster_node_memory_allocator_resident_bytes"),
+    metric("redis_allocator_frag_ratio", "rediscluster_node_memory_allocator_fragmentation_ratio"),
+    metric("redis_allocator_frag_bytes", "rediscluster_node_memory_allocator_fragmentation_bytes"),
+    metric("redis_allocator_rss_ratio", "rediscluster_node_memory_allocator_rss_ratio"),
+    metric("redis_allocator_rss_bytes", "rediscluster_node_memory_allocator_rss_bytes"),
+    metric("redis_memory_used_dataset_bytes", "rediscluster_node_memory_dataset_bytes"),
+    metric("redis_memory_used_overhead_bytes", "rediscluster_node_memory_overhead_bytes"),
+    metric("redis_memory_used_startup_bytes", "rediscluster_node_memory_startup_bytes"),
+    metric("redis_memory_used_scripts_bytes", "rediscluster_node_memory_scripts_bytes"),
+    metric("redis_memory_used_functions_bytes", "rediscluster_node_memory_functions_bytes"),
+    metric("redis_memory_used_vm_total", "rediscluster_node_memory_script_engines_bytes"),
+    metric("redis_mem_clients_normal", "rediscluster_node_memory_clients_bytes"),
+    metric("redis_mem_clients_slaves", "rediscluster_node_memory_replica_clients_bytes"),
+    metric("redis_mem_cluster_links_bytes", "rediscluster_node_memory_cluster_links_bytes"),
+    metric("redis_mem_aof_buffer_bytes", "rediscluster_node_memory_aof_buffer_bytes"),
+    metric("redis_mem_replication_backlog_bytes", "rediscluster_node_memory_replication_backlog_bytes"),
+    metric("redis_mem_total_replication_buffers_bytes", "rediscluster_node_memory_replication_buffers_bytes"),
+    metric(
+        "redis_mem_not_counted_for_eviction_bytes",
+        "rediscluster_node_memory_not_counted_for_evict_bytes",
+    ),
+    metric("redis_active_defrag_running", "rediscluster_node_active_defrag_running"),
+    metric("redis_lazyfree_pending_objects", "rediscluster_node_lazyfree_pending_objects"),
+    metric("redis_rdb_saves_total", "rediscluster_node_rdb_saves_total"),
+    metric("redis_rdb_last_bgsave_duration_sec", "rediscluster_node_rdb_last_save_duration_seconds"),
+    metric("redis_rdb_last_cow_size_bytes", "rediscluster_node_rdb_last_copy_on_write_bytes"),
+    metric("redis_aof_current_size_bytes", "rediscluster_node_aof_current_size_bytes"),
+    metric("redis_aof_base_size_bytes", "rediscluster_node_aof_base_size_bytes"),
+    metric("redis_max_clients", "rediscluster_node_clients_max"),
+    metric("redis_pubsub_clients", "rediscluster_node_clients_pubsub"),
+    metric("redis_pubsubshard_channels", "rediscluster_node_pubsub_shard_channels"),
+    metric("redis_evicted_clients_total", "rediscluster_node_clients_evicted_total"),
+    metric(
+        "redis_client_output_buffer_limit_disconnections_total",
+        "rediscluster_node_client_output_buffer_disconnections_total",
+    ),
+    metric(
+        "redis_client_query_buffer_limit_disconnections_total",
+        "rediscluster_node_client_query_buffer_disconnections_total",
+    ),
+    metric("redis_acl_access_denied_auth_total", "rediscluster_node_acl_denied_auth_total"),
+    metric("redis_acl_access_denied_cmd_total", "rediscluster_node_acl_denied_commands_total"),
+    metric("redis_total_error_replies", "rediscluster_node_error_replies_total"),
+    metric(
+        "redis_eviction_exceeded_time_ms_total",
+        "rediscluster_node_eviction_exceeded_seconds_total * 1e3",
+    ),
+    metric("redis_expire_cycle_cpu_time_ms_total", "rediscluster_node_expire_cycle_cpu_seconds_total * 1e3"),
+    metric(
+        "redis_eventloop_duration_sum_usec_total",
+        "rediscluster_node_eventloop_duration_seconds_total * 1e6",
+    ),
+    metric("redis_net_repl_input_bytes_total", "rediscluster_node_replication_received_bytes_total"),
+    metric("redis_net_repl_output_bytes_total", "rediscluster_node_replication_sent_bytes_total"),
+    metric("redis_repl_backlog_is_active", "rediscluster_node_replication_backlog_active"),
+    metric("redis_repl_backlog_history_bytes", "rediscluster_node_replication_backlog_history_bytes"),
+    metric("redis_slave_priority", "rediscluster_node_replica_priority"),
+    metric("redis_replica_partial_resync_accepted", "rediscluster_node_resyncs_partial_total{result=\"ok\"}"),
+    metric("redis_replica_partial_resync_denied", "rediscluster_node_resyncs_partial_total{result=\"err\"}"),
+    metric("redis_last_slow_execution_duration_seconds", "rediscluster_node_slowlog_last_duration_seconds"),
+    metric("redis_config_repl_backlog_size", "rediscluster_node_replication_backlog_bytes"),
+    metric("redis_cluster_slot_migration_active_tasks", "rediscluster_node_migrations_active"),
+    metric(
+        "redis_cluster_stats_messages_meet_sent",
+        "rediscluster_node_bus_messages_sent_total{type=\"meet\"}",
+    ),
+    metric(
+        "redis_cluster_stats_messages_meet_received",
+        "rediscluster_node_bus_messages_received_total{type=\"meet\"}",
+    ),
+    metric(
+        "redis_cluster_stats_messages_ping_sent",
+        "rediscluster_node_bus_messages_sent_total{type=\"ping\"}",
+    ),
+    metric(
+        "redis_cluster_stats_messages_ping_received",
+        "rediscluster_node_bus_messages_received_total{type=\"ping\"}",
+    ),
+    metric(
+        "redis_cluster_stats_messages_pong_sent",
+        "rediscluster_node_bus_messages_sent_total{type=\"pong\"}",
+    ),
+    metric(
+        "redis_cluster_stats_messages_pong_received",
+        "rediscluster_node_bus_messages_received_total{type=\"pong\"}",
+    ),
+    metric(
+        "redis_cluster_stats_messages_publish_sent",
+        "rediscluster_node_bus_messages_sent_total{type=\"publish\"}",
+    ),
+    metric(
+        "redis_cluster_stats_messages_publish_received",
+        "rediscluster_node_bus_messages_received_total{type=\"publish\"}",
+    ),
+    metric("redis_cluster_enabled", "rediscluster_node_known_nodes > bool 0"),
+    // redis_exporter has only the error codes that have occurred.
+    divided("redis_errors_total", "rediscluster_node_errors_total > 0", ERROR),
+    divided("redis_latency_percentiles_usec", "rediscluster_node_command_latency_seconds * 1e6", PERCENTILE),
+    divided("redis_latency_spike_duration_seconds", "rediscluster_node_latency_event_latest_seconds", EVENT),
     // A node that hangs does not report its slots, so they are what remains after those of all other nodes.
     metric(
         "redis_cluster_slots_pfail",
