@@ -8,11 +8,11 @@
 //! No application loads the servers meanwhile. What they spend by themselves, mostly on gossip, is measured in the same seconds on a
 //! second cluster without an exporter, and subtracted.
 //!
-//! `cargo bench --bench peer` takes half an hour. With `UPDATE=1`, it writes its table to `docs/development/benchmarks.md`.
+//! `cargo bench --bench peer` takes about 50 minutes. With `UPDATE=1`, it writes its table to `docs/development/benchmarks.md`.
 //!
 //! - `-- --nodes 30` measures one size.
 //! - `-- --rounds 3` measures each program three times, and shows the medians.
-//! - `-- --short` tries the benchmark with six nodes in a minute.
+//! - `-- --short` tries the benchmark with six nodes in a few minutes.
 //! - `-- --watched-keys 60` measures only what watched keys cost, in 60 passes.
 //!
 //! `RCE_PEER` names redis_exporter. Without it, the programs `redis_exporter` and `prometheus-redis-exporter` are tried.
@@ -103,7 +103,8 @@ fn number_after(flag: &str) -> Option<usize> {
 }
 
 fn list_programs() -> Vec<MeasuredProgram> {
-    let mut programs = vec![MeasuredProgram::Nothing, MeasuredProgram::ThisExporter];
+    let mut programs =
+        vec![MeasuredProgram::Nothing, MeasuredProgram::WithCommandMetrics, MeasuredProgram::ThisExporter];
     let Some(peer) = find_redis_exporter() else {
         println!("redis_exporter is not installed, and RCE_PEER is not set: measures only this exporter");
         return programs;

@@ -52,6 +52,12 @@ pub(crate) fn start_with_keys(clusters: &[(String, String)], pace: Pace, keys: &
     start_with_config(Command::new(program()), &config)
 }
 
+/// The same with the metrics of single commands for the last cluster.
+pub(crate) fn start_with_command_metrics(clusters: &[(String, String)], pace: Pace) -> Daemon {
+    let config = config(clusters, pace) + "    command_stats: true\n    latency_stats: true\n";
+    start_with_config(Command::new(program()), &config)
+}
+
 /// The same as [`start`] with another command, to which the flags of the exporter are added.
 pub(crate) fn start_command(command: Command, clusters: &[(String, String)], pace: Pace) -> Daemon {
     start_with_config(command, &config(clusters, pace))

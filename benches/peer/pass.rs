@@ -34,6 +34,8 @@ pub(crate) enum MeasuredProgram {
     /// The passes only wait. Their figures for the servers show the error of the method.
     Nothing,
     ThisExporter,
+    /// This exporter with `command_stats` and `latency_stats`.
+    WithCommandMetrics,
     /// redis_exporter, with the path of its program.
     Peer(String),
     PeerWithoutHistograms(String),
@@ -86,6 +88,7 @@ impl MeasuredProgram {
         match self {
             Self::Nothing => "no exporter",
             Self::ThisExporter => "this exporter",
+            Self::WithCommandMetrics => "with metrics of commands",
             Self::Peer(_) => "redis_exporter",
             Self::PeerWithoutHistograms(_) => "without latency histograms",
         }
@@ -95,7 +98,7 @@ impl MeasuredProgram {
     pub(crate) fn measure(&self, clusters: &mut TwinClusters, passes: Passes) -> PassCost {
         let nodes = clusters.watched.nodes().len();
         let paths = self.paths(&clusters.watched);
-        let is_ours = matches!(self, Self::ThisExporter);
+        let is_ours = matches!(self, Self::ThisExporter | Self::WithCommandMetrics);
         let passes = if is_ours { passes.this_exporter } else { passes.others };
 
         let Some(mut daemon) = self.start(&clusters.watched) else {
@@ -138,9 +141,11 @@ impl MeasuredProgram {
 
     fn start(&self, cluster: &Cluster) -> Option<Daemon> {
         let seed = cluster.primary(0);
+        let clusters = [("default".to_owned(), seed.to_owned())];
         match self {
             Self::Nothing => None,
-            Self::ThisExporter => Some(exporter::start(&[("default".to_owned(), seed.to_owned())], PACE)),
+            Self::ThisExporter => Some(exporter::start(&clusters, PACE)),
+            Self::WithCommandMetrics => Some(exporter::start_with_command_metrics(&clusters, PACE)),
             Self::Peer(program) => Some(start_peer(program, seed, &[])),
             Self::PeerWithoutHistograms(program) => {
                 Some(start_peer(program, seed, &[Self::WITHOUT_HISTOGRAMS]))
@@ -152,7 +157,7 @@ impl MeasuredProgram {
     fn paths(&self, cluster: &Cluster) -> Vec<String> {
         match self {
             Self::Nothing => Vec::new(),
-            Self::ThisExporter => vec!["/metrics".to_owned()],
+            Self::ThisExporter | Self::WithCommandMetrics => vec!["/metrics".to_owned()],
             Self::Peer(_) | Self::PeerWithoutHistograms(_) => {
                 cluster.nodes().iter().map(|node| format!("/scrape?target=redis://{node}")).collect()
             }

@@ -31,6 +31,7 @@ pub(crate) fn print(size: &SizeResults) {
         "redis_exporter",
         "without latency histograms",
         "this exporter",
+        "with metrics of commands",
         "no exporter",
     ]);
     for (name, value) in ROWS {
@@ -47,6 +48,7 @@ pub(crate) fn print(size: &SizeResults) {
             beside_ours(medians.peer),
             beside_ours(medians.peer_without_histograms),
             figure(medians.ours),
+            figure(medians.ours_with_commands),
             figure(medians.error),
         ]);
     }
@@ -67,6 +69,7 @@ pub(crate) fn report(sizes: &[SizeResults], hang: &HangResults) {
 #[derive(Default)]
 struct Medians {
     ours: f64,
+    ours_with_commands: f64,
     peer: Option<f64>,
     peer_without_histograms: Option<f64>,
     /// The figure without any exporter, which should be 0.
@@ -81,6 +84,7 @@ impl Medians {
             match program {
                 MeasuredProgram::Nothing => medians.error = median,
                 MeasuredProgram::ThisExporter => medians.ours = median,
+                MeasuredProgram::WithCommandMetrics => medians.ours_with_commands = median,
                 MeasuredProgram::Peer(_) => medians.peer = Some(median),
                 MeasuredProgram::PeerWithoutHistograms(_) => medians.peer_without_histograms = Some(median),
             }
