@@ -195,7 +195,10 @@ async fn run_configured(command: Option<&Subcommand>, config: &Config, sources: 
             if sources.flags.contains_key("--log.level") {
                 subscriber.init();
             }
-            report(&run::check::check_live_nodes(config).await, check, &config.web)
+            let results = run::check::check_live_nodes(config).await;
+            let code = report(&results, check, &config.web);
+            run::cli_password::mention_after_failed_login(&results);
+            code
         }
         Some(Subcommand::Export(command)) => run::export::export(command, config, sources, &EXPORTED)
             .map_or_else(|error| fail(format!("{error:#}"), FAILED), |text| print(&text)),
@@ -263,7 +266,7 @@ async fn try_to_resolve(name: &str, timeout: Duration) -> bool {
 fn print_usage(error: clap::Error) -> ExitCode {
     let arguments: Vec<String> =
         std::env::args_os().map(|text| text.to_string_lossy().into_owned()).collect();
-    let error = cli::hide_arguments(error, &arguments);
+    let error = cli::revise_usage_error(error, &arguments);
     let written = error.print().and_then(|()| io::stdout().flush());
     // If standard error cannot be written to, there is no other place to report that.
     ExitCode::from(if error.use_stderr() {
@@ -385,11 +388,7 @@ fn environment(prefix: &str) -> BTreeMap<String, String> {
 
 /// The password that `redis-cli` or `valkey-cli` would use.
 fn find_operator_password() -> Option<SecretString> {
-    let values = ["REDISCLI_AUTH", "VALKEYCLI_AUTH"].into_iter().filter_map(std::env::var_os);
-    values
-        .filter_map(|value| value.into_string().ok())
-        .find(|value| !value.is_empty())
-        .map(SecretString::from)
+    std::env::var(run::cli_password::find_variable()?).ok().map(SecretString::from)
 }
 
 /// Clusters, number of seeds and shard, for `config check`.

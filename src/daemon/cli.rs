@@ -3,6 +3,7 @@
 mod completions;
 mod examples;
 mod export;
+mod help;
 mod maintenance;
 mod mistaken_commands;
 mod usage_error;
@@ -11,7 +12,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
-use clap::{Arg, Args, Command, CommandFactory, Parser};
+use clap::{Args, Command, CommandFactory, Parser};
 
 pub use completions::{CompletedShell, write_completions};
 pub use export::Export;
@@ -20,7 +21,7 @@ pub use maintenance::{OkToStop, Plan, PlanDrain, PlanRebalance, PlanRestart};
 pub use mistaken_commands::explain_mistaken_command;
 use mistaken_commands::parse_seed;
 use rce_polling::config::Sources;
-pub use usage_error::hide_arguments;
+pub use usage_error::revise_usage_error;
 
 const PROGRAM: &str = "redis-cluster-exporter";
 
@@ -32,12 +33,9 @@ Flags override the environment, and the environment overrides the file.
 
 Exit codes: 0 success, 1 failed, 4 invalid flag, configuration or input. `check` has 0 to 3 for its result.";
 
-const COMMAND_FOOTER: &str =
-    "General flags, such as --config.file and --cluster.password-file: redis-cluster-exporter --help";
-
 /// The parsed command line.
 #[derive(Parser)]
-#[command(name = PROGRAM, version, about, after_help = HELP_FOOTER, max_term_width = 120)]
+#[command(name = PROGRAM, version, about, after_help = HELP_FOOTER, max_term_width = help::MAX_WIDTH)]
 pub struct Cli {
     /// The command; `None` means `serve`.
     #[command(subcommand)]
@@ -253,27 +251,10 @@ pub struct Flags {
     storage_path: Option<String>,
 }
 
-/// Leaves the general flags out of the help of a command and of those below it. They are still accepted there.
-fn hide_general_flags(command: Command, general: &[Arg]) -> Command {
-    let hidden = general.iter().map(|flag| flag.clone().hide(true));
-    command
-        .args(hidden)
-        .after_help(COMMAND_FOOTER)
-        .mut_subcommands(|below| hide_general_flags(below, general))
-}
-
 impl Cli {
-    /// Builds the definition of the command line. The help of each command lists only its own flags. Only the help of `serve` lists the
-    /// general flags, too.
+    /// Builds the definition of the command line, with the help and the example of each command.
     pub fn definition() -> Command {
-        let program = Self::command();
-        let general: Vec<Arg> =
-            program.get_arguments().filter(|flag| flag.is_global_set()).cloned().collect();
-        let program = program.mut_subcommands(|command| match command.get_name() {
-            "serve" => command,
-            _ => hide_general_flags(command, &general),
-        });
-        examples::add_examples(program, PROGRAM, "")
+        examples::add_examples(help::arrange_help(Self::command()), PROGRAM, "")
     }
 
     /// The sources of the configuration: this command line and the environment.

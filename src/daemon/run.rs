@@ -9,6 +9,7 @@
 pub mod capture;
 pub mod check;
 pub mod check_exporter;
+pub mod cli_password;
 pub mod exit_code;
 pub mod export;
 pub mod healthcheck;

@@ -1,4 +1,4 @@
-//! Hides the arguments that may be a password in the errors of the command line parser.
+//! Revises the errors of the command line parser: hides the arguments that may be a password, and names our flag for one of `redis-cli`.
 
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Command, CommandFactory, Error};
@@ -11,9 +11,23 @@ const OTHER_WORDS: &str = "a addr all auth bind ca cacert cafile check color col
                            port quiet redis run seeds server servers silent socket target telemetry text timeout uri url valkey verbose \
                            yaml yes";
 
+/// Flags of `redis-cli`, each with what to write instead.
+const REDIS_CLI_FLAGS: [(&[&str], &str); 10] = [
+    (&["--tls"], "for TLS, write the address as rediss://HOST:PORT, or give --cluster.tls.ca-file"),
+    (&["--cacert"], "use --cluster.tls.ca-file"),
+    (&["--cert"], "use --cluster.tls.cert-file"),
+    (&["--key"], "use --cluster.tls.key-file"),
+    (&["--sni"], "use --cluster.tls.server-name"),
+    (&["--insecure"], "use --cluster.tls.insecure-skip-verify"),
+    (&["--user"], "use --cluster.username"),
+    (&["-a", "--pass", "--askpass"], "write the password into a file, and give --cluster.password-file"),
+    (&["-p", "-u"], "give the address without a flag, as in 10.0.0.1:6379"),
+    (&["--json"], "check, ok-to-stop and plan print JSON with --format json"),
+];
+
 /// Replaces words of the command line in an error by `…`, because any of them may be a password. It keeps the name of an unknown flag
-/// if that is certainly a name.
-pub fn hide_arguments(mut error: Error, arguments: &[String]) -> Error {
+/// if that is certainly a name. A flag of `redis-cli` gets a tip.
+pub fn revise_usage_error(mut error: Error, arguments: &[String]) -> Error {
     for kind in [ContextKind::InvalidValue, ContextKind::InvalidSubcommand] {
         if matches!(error.get(kind), Some(ContextValue::String(text)) if !text.is_empty()) {
             error.insert(kind, ContextValue::String("…".to_owned()));
@@ -28,12 +42,21 @@ pub fn hide_arguments(mut error: Error, arguments: &[String]) -> Error {
         error.insert(ContextKind::InvalidArg, ContextValue::String(name.unwrap_or("…").to_owned()));
         // The suggestion of clap would repeat the argument.
         error.remove(ContextKind::Suggested);
+        if let Some(tip) = name.and_then(find_tip) {
+            error.remove(ContextKind::SuggestedArg);
+            error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
+        }
         if let (Some(number), None) = (number, name) {
             let tip = format!("this is argument {number}; it is not shown, because it may be a password");
             error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
         }
     }
     error
+}
+
+/// Returns what to write in place of a flag of `redis-cli`.
+fn find_tip(flag: &str) -> Option<&'static str> {
+    REDIS_CLI_FLAGS.iter().find(|(flags, _)| flags.contains(&flag)).map(|(_, tip)| *tip)
 }
 
 /// Finds the position of an unknown argument. clap reports such a flag without its value, and only the first letter after a single dash.
@@ -59,6 +82,7 @@ fn find_flag_name(argument: &str) -> Option<&str> {
     // A name is near with one mistake in a short word, or two in a long word.
     let is_near = |typed: &str, known: &str| strsim::osa_distance(typed, known) <= (known.len() / 4).min(2);
     let is_name = name.len() == 1
+        || find_tip(flag).is_some()
         || flags.iter().any(|known| is_near(&name.replace(SEPARATORS, ""), &known.replace(SEPARATORS, "")))
         || name.split(SEPARATORS).all(|typed| words.clone().any(|known| is_near(typed, known)));
     is_name.then_some(flag)

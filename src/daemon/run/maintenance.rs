@@ -11,7 +11,7 @@ use url::Url;
 use super::check::create_pollers;
 use super::http_client::{self, HttpResponse, encode};
 use super::known_names::fetch_names;
-use super::{exit_code, output};
+use super::{cli_password, exit_code, output};
 use crate::cli::{OkToStop, PlanRestart, ReportFormat};
 use rce_analysis::maintenance::named_nodes::{name_nodes_in_plan, needs_names};
 use rce_analysis::maintenance::ok_to_stop::{Answer, StopAnswer, StopSimulation};
@@ -57,6 +57,7 @@ pub enum MaintenanceError {
 pub async fn ok_to_stop(config: &Config, command: &OkToStop) -> Result<Output, MaintenanceError> {
     let names = command.names();
     let mut results = poll_all(&mut create_pollers(config)).await;
+    cli_password::mention_after_failed_login(&results);
     if command.nodes.iter().any(|name| is_host_name(name)) && !list_unknown(&results, &names).is_empty() {
         for result in &mut results {
             let known = fetch_names(&config.web, &result.cluster).await;
@@ -194,6 +195,7 @@ async fn ask(exporter: &Url, path: &str, accept: &str) -> Result<HttpResponse, M
 pub async fn plan_restart(config: &Config, command: &PlanRestart) -> Result<Output, MaintenanceError> {
     let mut pollers = create_pollers(config);
     let mut results = poll_all(&mut pollers).await;
+    cli_password::mention_after_failed_login(&results);
     let names = NodeNames { nodes: Vec::new(), zones: command.zones.clone() };
     let missing = Vec::from_iter(results.iter().filter_map(|result| explain_missing_cluster(&result.view)));
     if missing.is_empty()

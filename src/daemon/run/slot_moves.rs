@@ -5,6 +5,7 @@
 use std::time::Duration;
 
 use super::check::create_pollers;
+use super::cli_password;
 use super::maintenance::{MaintenanceError, Output};
 use super::output::format_json;
 use crate::cli::{PlanDrain, PlanRebalance, ReportFormat};
@@ -120,6 +121,8 @@ async fn measure(poller: &mut Poller, interval: Duration) -> (PollResult, Result
 }
 
 fn print_plans(plans: &[(PollResult, PlanResult)], format: ReportFormat) -> Output {
+    cli_password::mention_after_failed_login(plans.iter().map(|(result, _)| result));
+
     let texts = plans.iter().map(|(result, plan)| match (plan, format) {
         (Ok(plan), ReportFormat::Text | ReportFormat::Brief) => {
             move_plan::render_text(&result.cluster, plan, &result.view)

@@ -70,6 +70,10 @@ pub(super) fn position(text: &str, offset: usize) -> (usize, usize) {
 
 /// An error as it is printed.
 pub(super) fn format_error(origin: &Origin, path: &str, message: &str) -> String {
+    if *origin == Origin::Nowhere && path.is_empty() {
+        return message.to_owned();
+    }
+
     // The name of a flag or a variable already shows the key. So only the position of a value in a list is added.
     let key = match origin {
         Origin::Flag(_) | Origin::Variable(_) => path

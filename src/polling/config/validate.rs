@@ -84,10 +84,14 @@ fn clusters(
         section.invalid("seeds", "every cluster has its own seeds: give them under clusters");
     }
 
-    if raw.is_empty() {
-        let message = "none: name a node of a cluster on the command line, as in 10.0.0.1:6379, or a file that \
-                       lists clusters with --config.file";
+    if raw.is_empty() && file.is_some() {
+        let message =
+            "none: list a cluster with its seeds, or give the address of any node on the command line";
         report.section("").inconsistent("clusters", message);
+    } else if raw.is_empty() {
+        let message = "Give the address of any node, as in `redis-cluster-exporter check 10.0.0.1:6379`, or a \
+                       configuration with --config.file.";
+        report.section("").inconsistent("", message);
     }
 
     let mut names = BTreeSet::new();

@@ -5,8 +5,11 @@ use std::io::{Read, Write, pipe};
 use std::net::TcpListener;
 use std::process::{Command, Stdio};
 
+use rce_daemon::cli::Cli;
+
 use crate::common::captures;
 use crate::common::dns_server::DnsServer;
+use crate::common::fake_node::FakeNode;
 use crate::common::ports::free_port;
 
 /// Runs the program with this standard output; returns its exit code and its standard error.
@@ -82,10 +85,12 @@ fn run(arguments: &[&str]) -> (i32, String, String) {
 }
 
 #[test]
-fn help_of_a_command_has_its_own_flags_and_names_the_general_help() {
+fn help_of_a_command_has_its_own_flags_and_those_for_login_and_tls() {
     for command in [&["check", "--help"][..], &["plan", "restart", "-h"], &["help", "ok-to-stop"]] {
         let (_, help, _) = run(command);
-        assert!(help.contains("--format"), "{help}");
+        for flag in ["--format", "--cluster.username", "--cluster.password-file <", "--cluster.tls.ca-file"] {
+            assert!(help.contains(flag), "{flag}: {help}");
+        }
         assert!(help.contains("redis-cluster-exporter --help"), "{help}");
         assert!(!help.contains("--shard.count"), "{help}");
     }
@@ -100,9 +105,62 @@ fn help_of_a_command_has_its_own_flags_and_names_the_general_help() {
 }
 
 #[test]
+fn help_of_repair_lists_each_operation_once_and_the_common_ones_first() {
+    let (_, help, _) = run(&["repair", "--help"]);
+
+    let (common, rare) = help.split_once("\nRare operations:\n").expect(&help);
+    assert!(common.contains("\nCommon operations:\n  promote "), "{help}");
+    assert!(rare.contains("\n  cut-aof "), "{help}");
+    assert!(rare.contains("--dry-run"), "{help}");
+    for operation in Cli::definition().find_subcommand("repair").unwrap().get_subcommands() {
+        assert_eq!(help.matches(&format!("\n  {} ", operation.get_name())).count(), 1, "{help}");
+    }
+}
+
+#[test]
+fn flag_of_redis_cli_gets_a_tip_with_our_flag() {
+    for (flag, ours) in [
+        ("--tls", "rediss://HOST:PORT"),
+        ("--cacert", "--cluster.tls.ca-file"),
+        ("--sni", "--cluster.tls.server-name"),
+        ("--json", "--format json"),
+        ("-a", "--cluster.password-file"),
+    ] {
+        let (code, _, error) = run(&["check", "127.0.0.1:1", flag, "hunter2"]);
+
+        assert_eq!(code, 4, "{error}");
+        assert!(error.contains(&format!("unexpected argument '{flag}'")), "{error}");
+        let tips = Vec::from_iter(error.lines().filter(|line| line.contains("tip: ")));
+        assert!(matches!(tips[..], [tip] if tip.contains(ours)), "{error}");
+        assert!(!error.contains("hunter2"), "{error}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn failed_login_mentions_the_unused_password_of_redis_cli() {
+    let locked = FakeNode::healthy().password("hunter2").spawn().await;
+    let locked = locked.address().to_string();
+    let closed = format!("127.0.0.1:{}", free_port());
+    let read_errors = |line: &str, password: &str| {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_redis-cluster-exporter"));
+        command.env_clear().env("REDISCLI_AUTH", password).args(line.split(' '));
+        String::from_utf8(command.args(["--poll.interval", "2s"]).output().unwrap().stderr).unwrap()
+    };
+
+    for command in ["check", "ok-to-stop", "plan restart", "plan rebalance", "plan drain"] {
+        let errors = read_errors(&format!("{command} {locked}"), "hunter2");
+        assert_eq!(errors.matches("REDISCLI_AUTH is set").count(), 1, "{command}: {errors}");
+        assert!(!errors.contains("hunter2"), "{command}: {errors}");
+    }
+
+    assert_eq!(read_errors(&format!("ok-to-stop {locked}"), ""), "");
+    assert_eq!(read_errors(&format!("ok-to-stop {closed}"), "hunter2"), "");
+}
+
+#[test]
 fn wrong_arguments_are_reported_with_a_suggestion() {
     for (arguments, message) in [
-        (&["check"][..], "name a node of a cluster on the command line"),
+        (&["check"][..], "Give the address of any node, as in `redis-cluster-exporter check 10.0.0.1:6379`"),
         (&["chek", "127.0.0.1:1"], "did you mean the command `check`?"),
         (&["--pol.interval", "1s", "127.0.0.1:1"], "a similar argument exists: '--poll.interval'"),
         (&["--poll.interval", "1", "127.0.0.1:1"], "such as 500ms, 5s or 1m30s"),

@@ -315,7 +315,7 @@ fn names_flag_or_variable_in_errors() {
 
 #[test]
 fn refuses_missing_clusters_and_cluster_without_seed() {
-    let none = "configuration: clusters: none: name a node of a cluster on the command line, as in 10.0.0.1:6379, or a file that lists clusters with --config.file";
+    let none = "Give the address of any node, as in `redis-cluster-exporter check 10.0.0.1:6379`, or a configuration with --config.file.";
     assert_eq!(bad(&Sources::default()), none);
 
     let sources =
