@@ -49,21 +49,31 @@ pub(crate) fn update_first_steps(document: &str) -> String {
 }
 
 /// Creates the user with `redis-cli --cluster call`. That takes words that begin with a minus for its own options, so the rules
-/// start from `reset` instead of `-@all`. The shell refuses the command while the password is empty.
+/// start from `reset` instead of `-@all`. The shell refuses the command while the password is empty. Each rule of a newer server has a
+/// call of its own, because a server refuses a whole call with a command that it does not have.
 fn shell_commands() -> String {
     let (_, redis_7_0) = ACL_SERVERS[1];
     let line = acl_line(redis_7_0);
     let (_, rules) = line.split_once(" -@all ").expect("rules after -@all");
 
     let quote = |rule: &str| if rule.contains('|') { format!("'{rule}'") } else { rule.to_owned() };
+    let [.., (_, newest)] = ACL_SERVERS;
+    let newest = acl_line(newest);
+    let is_newer = |rule: &&str| !line.split(' ').any(|known| known == *rule);
+    let newer = Vec::from_iter(newest.split(' ').filter(is_newer).map(quote));
+
     let rules: Vec<String> = rules.split(' ').map(quote).collect();
     let rules: Vec<String> = rules.chunks(7).map(|rules| rules.join(" ")).collect();
 
     format!(
         "```sh\n\
          redis-cli --cluster call 10.0.0.1:6379 ACL SETUSER monitor reset on \">${{MONITOR_PASSWORD:?}}\" resetchannels \\\n  {}\n\
+         for rule in {}; do  # older servers refuse these\n  \
+         redis-cli --cluster call 10.0.0.1:6379 ACL SETUSER monitor \"$rule\" >/dev/null\n\
+         done\n\
          redis-cli --cluster call 10.0.0.1:6379 CONFIG REWRITE  # or ACL SAVE, if the servers have an aclfile\n```",
-        rules.join(" \\\n  ")
+        rules.join(" \\\n  "),
+        newer.join(" ")
     )
 }
 
