@@ -127,11 +127,19 @@ fn times_in_the_evidence_are_dates_and_stay_numbers_in_json() {
 }
 
 #[test]
-fn screen_in_the_readme_is_up_to_date() {
+fn healthy_screen_in_the_readme_is_up_to_date() {
     // Two polls of one cluster, because rates need both.
-    let polls = ["master_pfail", "master_fail_no_failover"].map(|state| read_from("valkey-9.1.2", state));
+    let polls = ["healthy", "healthy_10s"].map(|state| read_from("redis-8.6.3", state));
 
     let (_, screen) = check_on_terminal(110, NO_COLOR, &polls.join(" "));
 
-    golden_output("README.md", "redis-cluster-exporter check 127.0.0.1:22041", &screen);
+    golden_output("README.md", "redis-cluster-exporter check 127.0.0.1:22240", &screen);
+}
+
+#[test]
+fn finding_in_the_readme_is_up_to_date() {
+    let (_, screen) = check_on_terminal(110, NO_COLOR, &read_from("redis-8.6.3", "mig_half_migrating"));
+
+    let finding = screen.split("\n\n").find(|paragraph| paragraph.starts_with("P2 ")).expect(&screen);
+    golden_output("README.md", "redis-cluster-exporter check 127.0.0.1:22241", &format!("…\n{finding}\n"));
 }
