@@ -388,7 +388,8 @@ fn environment(prefix: &str) -> BTreeMap<String, String> {
 
 /// The password that `redis-cli` or `valkey-cli` would use.
 fn find_operator_password() -> Option<SecretString> {
-    std::env::var(run::cli_password::find_variable()?).ok().map(SecretString::from)
+    let value = std::env::var_os(run::cli_password::find_variable()?)?;
+    value.into_string().ok().map(SecretString::from)
 }
 
 /// Clusters, number of seeds and shard, for `config check`.

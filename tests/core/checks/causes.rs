@@ -109,7 +109,8 @@ fn slow_resync_loop_explains_the_lag_between_its_syncs() {
 fn resync_loop_explains_only_the_replica_that_has_the_syncs() {
     let cluster_at = |second: u64| {
         let cluster = Cluster::healthy(3, 2).info("m1", "sync_full", &(1 + second / 30).to_string());
-        let looping = if second % 30 == 0 { Link::Syncing } else { Link::Down { seconds: second + 20 } };
+        let looping =
+            if second.is_multiple_of(30) { Link::Syncing } else { Link::Down { seconds: second + 20 } };
         cluster.link("r1_1", looping).link("r1_2", Link::Down { seconds: second + 20 })
     };
 

@@ -210,7 +210,7 @@ impl Scene {
         match event {
             Event::SomeSlotsUnassigned => self.unassign(&[0]),
             Event::AllSlotsUnassigned | Event::SuccessorLostItsSlots | Event::ChainLostItsSlots => {
-                self.unassign(&[0, 1])
+                self.unassign(&[0, 1]);
             }
             _ => {}
         }
