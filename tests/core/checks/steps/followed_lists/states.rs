@@ -122,7 +122,10 @@ impl State {
             }
             _ => false,
         };
-        let hides_disks = self.files == Files::RdbOnFullDisks && !replies.contains(&true);
+        // A primary that has crashed before the disks filled has free space.
+        let has_crashed = matches!(self.event, Event::FailedOver | Event::SuccessorLostItsSlots);
+        let shows_disks = replies[R1] || replies[R1B] || (replies[M1] && !has_crashed);
+        let hides_disks = self.files == Files::RdbOnFullDisks && !shows_disks;
         self.is_watched || !(hides_claim || hides_disks)
     }
 }
