@@ -33,10 +33,8 @@ fn restore_after_a_split_brain_stays_in_the_record() {
     let restore =
         *lines.iter().find(|line| line.contains("MIGRATE") || line.contains("repair restore")).unwrap();
 
-    // The loser follows the winner after a full sync, so nothing proves that it had no writes of its own.
-    let new_history = "7".repeat(40);
-    let healed = shop.healthy.clone().promote("r1");
-    shop.healthy = healed.info("r1", "master_replid", &new_history).info("m1", "master_replid", &new_history);
+    // An exporter that has started during the split brain cannot prove that the copy is spare.
+    shop.traffic.timeline.restart(10);
     shop.serve(2);
     shop.traffic.timeline.restart(60);
     let after = shop.serve(70);
