@@ -26,6 +26,7 @@ mod results;
 pub mod settings;
 mod slots;
 
+pub(crate) use data_loss::DISPLACED;
 pub use data_loss::reports_losses;
 pub use failover::Redundancy;
 pub use framework::context::Context;

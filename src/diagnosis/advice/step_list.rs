@@ -313,7 +313,10 @@ impl<'a> StepList<'a> {
             self.progress.stopped.extend(nodes.iter().map(|node| node.id));
         }
         if effect == ActionEffect::CopiesFiles {
-            self.progress.copied.extend(nodes.iter().map(|node| node.id));
+            let new = Vec::from_iter(
+                nodes.iter().map(|node| node.id).filter(|id| !self.progress.copied.contains(id)),
+            );
+            self.progress.copied.extend(new);
         }
 
         let mut labels = Vec::from_iter(nodes.iter().map(|node| node.label.clone()));

@@ -27,8 +27,8 @@ pub(super) fn repair_disk(call: &Call<'_>) -> Finding {
 
     let is_unchecked = |node: &&Member| call.has_role(node, role::DOUBTFUL_DISK) && !is_repaired(node);
     let mut unchecked = Vec::new();
-    // After the repair of a running node, no poll shows any more that the disks of its shard are in doubt.
-    if changed.iter().any(is_unchecked) || failing.iter().any(|node| node.is_up()) {
+    // After the repair of a node, no poll shows any more that the disks of its shard are in doubt.
+    if changed.iter().any(is_unchecked) || !failing.is_empty() {
         unchecked.extend(view.members.iter().filter(is_unchecked));
     }
 

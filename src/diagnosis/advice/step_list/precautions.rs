@@ -10,6 +10,7 @@ use crate::advice::procedures::{
 };
 use crate::advice::step::{ActionEffect, MarkedStep, Step};
 use crate::advice::templates::{Endangered, StepTemplate};
+use crate::checks::DISPLACED;
 use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_view::Member;
 use rce_cluster::model::finding::{Finding, Placeholder, role};
@@ -75,16 +76,19 @@ impl<'a> StepList<'a> {
     }
 
     /// Lists the nodes whose keys a step can delete. These include the running replicas of each node that it brings back, unless one of them
-    /// has replaced that node.
+    /// has replaced that node. They also include a primary that such a node displaces.
     pub(super) fn find_endangered(&self, template: &StepTemplate<'_>, roles: &Finding) -> Vec<&'a Member> {
         let mut nodes = self.find_marked_nodes(template, roles);
         if template.action.map(ActionEffect::from_name) == Some(ActionEffect::BringsBack) {
-            let known = BTreeSet::from_iter(nodes.iter().map(|node| node.id));
+            let mut known = BTreeSet::from_iter(nodes.iter().map(|node| node.id));
             let is_promoted = |replica: &Member| self.progress.promoted.contains(&replica.id);
             let mut returning = self.find_acted_nodes(template, roles);
             returning.retain(|node| !self.view.followers(node.id).any(is_promoted));
             let replicas = returning.iter().flat_map(|node| self.view.followers(node.id));
-            nodes.extend(replicas.filter(|replica| replica.is_up() && !known.contains(&replica.id)));
+            let displaced = self.finding.nodes_with_role(DISPLACED);
+            let primaries = returning.iter().filter_map(|node| self.view.primary_of(node));
+            let others = replicas.chain(primaries.filter(|primary| displaced.contains(&primary.id)));
+            nodes.extend(others.filter(|node| node.is_up() && known.insert(node.id)));
         }
         nodes
     }

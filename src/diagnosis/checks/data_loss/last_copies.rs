@@ -34,6 +34,9 @@ use rce_cluster::shard::{
 };
 use recovery::{is_started_first, is_started_later};
 
+/// The role of primaries that lose their slots when one of their replicas returns, because it has taken over while it was cut off.
+pub(crate) const DISPLACED: &str = "DISPLACED";
+
 /// Returns which files a node that is down was writing when it failed: an AOF, snapshots or none. `None` if the exporter did not see
 /// that.
 pub(in crate::checks) fn persistence_at_failure(
@@ -80,7 +83,9 @@ pub(in crate::checks) fn with_unsaved_nodes(context: &Context<'_>, finding: Find
 
     let direct = nodes.iter().flat_map(|node| view.followers(node.id));
     let replicas = direct.flat_map(|replica| view.followers(replica.id).chain([replica]));
-    nodes.extend(replicas.filter(|node| node.is_up() || is_started_later(context, node)).collect_vec());
+    let may_return =
+        |node: &Member| is_started_later(context, node) || find_last_claim(context, node.id).is_some();
+    nodes.extend(replicas.filter(|node| node.is_up() || may_return(node)).collect_vec());
     nodes.sort_by_key(position);
     nodes.dedup_by_key(|node| node.id);
 
@@ -114,6 +119,9 @@ fn list_roles(context: &Context<'_>, node: &Member) -> Vec<&'static str> {
     let mut roles = Vec::new();
     if must_be_saved(context, node) {
         roles.push(role::UNSAVED);
+    }
+    if has_hidden_winner(context, node) {
+        roles.push(DISPLACED);
     }
     if is_started_later(context, node) {
         roles.push(role::STARTED_LATER);

@@ -109,6 +109,8 @@ fn lists_repair_the_hard_states() {
         watched(HiddenSuccessor, [Frozen, Frozen, Works], Works, Files::None),
         watched(HiddenSuccessor, [Stopped, Stopped, Dead], Works, Files::Aof),
         watched(HiddenSuccessor, [Stopped, Stopped, Dead], Works, Files::None),
+        watched(HiddenSuccessor, [Stopped, Unreachable, Dead], Works, Files::None),
+        watched(HiddenSuccessor, [Dead, Stopped, Stopped], Stopped, Files::Aof),
         watched(SuccessorLostItsSlots, [Works, Stopped, Dead], Works, Files::Aof),
         // The loser of a split brain waits for its first sync.
         watched(SplitBrain, [Works, Stopped, Stopped], Stopped, Files::Aof),
@@ -124,6 +126,7 @@ fn lists_repair_the_hard_states() {
         watched(SplitBrain, [Unreachable, Dead, Dead], Works, Files::RdbOnFullDisks),
         watched(FailoverStalled, [Unreachable, Dead, Works], Works, Files::RdbOnFullDisks),
         unwatched(HiddenSuccessor, [Unreachable, CutOff, Dead], Works, Files::RdbOnFullDisks),
+        watched(Nothing, [Stopped, Frozen, Dead], Works, Files::RdbOnFullDisks),
         // An old hold would keep a new replica empty.
         watched(RestartedAndHeld, [Frozen, Dead, Dead], Works, Files::Aof),
     ]);

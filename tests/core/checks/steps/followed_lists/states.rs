@@ -152,7 +152,8 @@ impl Scene {
         if state.files == Files::RdbOnFullDisks {
             for server in scene.world.servers[M1..=R1B].iter_mut().filter(|server| server.is_running()) {
                 server.is_disk_full = true;
-                server.has_failed_to_save = true;
+                // The primary notices that first, so a replica can fail before it has reported its disk.
+                server.has_failed_to_save = server.primary().is_none();
             }
             scene.wait(1);
         }
