@@ -910,8 +910,8 @@ groups:
       # - Applications that could log in before are refused.
       # - Clients do not follow the redirects of a node, or still use a node that was removed from the cluster.
       # - Fewer requests succeed than the minimum under expect in the configuration of the exporter.
-      # A share counts only from limits.errors_per_second (default 0.5) on. Some errors never count, and those that are older than
-      # the exporter cause client_errors instead.
+      # A share counts only from limits.errors_per_second (default 0.5) on. Errors of normal operation never count, and those that
+      # are older than the exporter cause client_errors instead.
       # Default limits: expect (not set), failed_requests_ratio 0.05, failed_command_ratio 0.5, errors_per_second 0.5,
       # ignored_error_codes [], ignored_error_commands [].
       # Hold: 2m, unless checks.requests_failing.hold is set.
