@@ -185,7 +185,8 @@ pub(super) fn give_up_shard(call: &Call<'_>) -> Finding {
                 let (dead, awaited): (Vec<_>, Vec<_>) =
                     missing.partition(|replica| is_in_dead_place(call, replica));
                 abandoned.extend(dead);
-                chosen.extend(awaited);
+                chosen
+                    .extend(awaited.into_iter().filter(|replica| !call.has_role(replica, role::NOT_STARTED)));
             }
             chosen.extend(best);
         }

@@ -150,7 +150,10 @@ impl<'a> StepList<'a> {
         if template.action.map(ActionEffect::from_name) != Some(ActionEffect::BringsBack) {
             return false;
         }
-        if self.finding.nodes_with_role(role::MISSED_DELETION).contains(&node.id) {
+        if [role::MISSED_DELETION, DISPLACED]
+            .iter()
+            .any(|role| self.finding.nodes_with_role(role).contains(&node.id))
+        {
             return false;
         }
 
