@@ -53,6 +53,7 @@ PATTERNS = [
 ]
 # A condition in a text that the operator heeds, besides the questions of decisions.py.
 NEVER_HAD_KEYS = "only if they never had keys"
+NEEDS_OWN_FILE = "Way forward: The RDB file of a server has all its keys."
 KEPT_HOLD = "stays, because these absent nodes may need it"
 
 
@@ -291,6 +292,9 @@ class Operator:
             return False
         self.testbed.audit()  # a rescue hides the loss that was its reason
         status, output = self.terminal.run(call)
+        if status and call.operation == "rejoin" and NEEDS_OWN_FILE in output:
+            self.announced.append(call.line[:300])
+            return self.save_hidden_keys(output.split(NEEDS_OWN_FILE, 1)[1], step)
         self.older.update(re.findall(r"(\S+) is an older copy", output))
         for part, its_status in call.list_results(status, output):
             lacks_file = bool(its_status) and part.operation == "restore" and part.arguments[0] in self.unsaved
@@ -308,6 +312,16 @@ class Operator:
         if status == 0 and call.operation == "restore":
             self.covered.add("restore-from-copy" if BACKUP_IP in call.line else "restore-from-file")
         return status == 0
+
+    def save_hidden_keys(self, way_forward: str, step: Json) -> bool:
+        """Follows what `rejoin` prints for a node with keys that no client can read. No poll shows these keys before the node is back."""
+        for line in re.findall(r"\$ (.*)", way_forward):
+            call = self.terminal.read(line)
+            if not self.run(call, step):
+                return False
+            if call.operation == "save":
+                self.copy_rdb(call.arguments[0])
+        return True
 
     def judge_call(self, call: Call, status: int | None, output: str, must_succeed: bool) -> None:
         problem = call.find_problem(status, output, must_succeed)

@@ -264,9 +264,22 @@ fn guess_next_primaries<'a>(node: &'a Member, view: &'a ClusterView) -> Vec<&'a 
     }
 
     if possible_owner.is_some() || owners.iter().any(|owner| owner.was_promoted()) {
-        owners.retain(|owner| owner.was_promoted());
+        let promoted = Vec::from_iter(owners.iter().copied().filter(|owner| owner.was_promoted()));
+        owners.retain(|owner| owner.was_promoted() || may_have_forgotten_promotion(owner, node, &promoted));
     }
     owners
+}
+
+/// Whether an owner may have replaced `node` before a restart, which erases the signs of a promotion. It then has a higher epoch, and
+/// has started later than the owners that still show theirs.
+fn may_have_forgotten_promotion(owner: &Member, node: &Member, promoted: &[&Member]) -> bool {
+    /// Seconds by which the starts of servers differ when they are started together.
+    const TOLERANCE: u64 = 60;
+
+    let read_uptime = |node: &Member| node.snapshot_with_info()?.uptime_seconds();
+    let longest = promoted.iter().filter_map(|other| read_uptime(other)).max();
+    owner.config_epoch > node.config_epoch
+        && read_uptime(owner).zip(longest).is_some_and(|(own, longest)| own + TOLERANCE < longest)
 }
 
 pub(super) struct Call<'a> {

@@ -41,6 +41,8 @@ pub(super) struct StepList<'a> {
     /// Whether steps that change a setting are left out, because the change is temporary and the servers refuse `CONFIG SET`.
     skips_settings: bool,
     warnings: Warnings,
+    /// Whether the steps that are being added save a copy.
+    is_saving: bool,
     has_ended: bool,
 }
 
@@ -58,6 +60,7 @@ impl<'a> StepList<'a> {
             last_promotion: None,
             skips_settings: false,
             warnings: Warnings::new(check, finding, view),
+            is_saving: false,
             has_ended: false,
         }
     }
@@ -162,6 +165,8 @@ impl<'a> StepList<'a> {
         let effect = procedure.find_effect(&call, &roles);
         let nodes = Vec::from_iter(call.nodes(0).iter().map(|node| node.id));
 
+        let was_saving = self.is_saving;
+        self.is_saving |= effect.kind == EffectKind::Save;
         for template in procedure.steps() {
             let mut effect = effect.clone();
             let mut stakes = None;
@@ -189,6 +194,8 @@ impl<'a> StepList<'a> {
                 mark_step(step, procedure.name, &effect);
             }
         }
+
+        self.is_saving = was_saving;
 
         let promoted_before = self.progress.promoted.len();
         if !self.has_ended {

@@ -79,6 +79,11 @@ impl<'a> StepList<'a> {
     /// has replaced that node. They also include a primary that such a node displaces.
     pub(super) fn find_endangered(&self, template: &StepTemplate<'_>, roles: &Finding) -> Vec<&'a Member> {
         let mut nodes = self.find_marked_nodes(template, roles);
+        // With a working disk, a replica without a link gets its full sync. A save that needs the disk must wait for this step.
+        if template.action == Some("repair_disk") && !self.is_saving {
+            let repaired = self.find_acted_nodes(template, roles);
+            nodes.extend(repaired.into_iter().filter(|node| node.link().is_some_and(|link| !link.up)));
+        }
         if template.action.map(ActionEffect::from_name) == Some(ActionEffect::BringsBack) {
             let mut known = BTreeSet::from_iter(nodes.iter().map(|node| node.id));
             let is_promoted = |replica: &Member| self.progress.promoted.contains(&replica.id);

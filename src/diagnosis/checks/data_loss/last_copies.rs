@@ -13,14 +13,14 @@ mod stakes;
 use crate::checks::failover::group_candidates;
 use crate::checks::framework::cache::LastCopy;
 use crate::checks::framework::remembered::{
-    find_last_claim, last_key_loss, last_keys, last_persistence, replicated_writes,
+    absence, find_last_claim, last_key_loss, last_keys, last_persistence, replicated_writes,
 };
 use crate::checks::node_states::{
     list_protected_nodes, seconds_since_any_pong, seconds_since_last_reply, was_seen_until_failure,
     with_failed_starts,
 };
 use crate::checks::prelude::*;
-use disks::with_failing_disks;
+use disks::{is_blocked_by_its_disk, list_blocked_replicas, with_failing_disks};
 use hidden_winners::{has_hidden_winner, list_losers, would_displace_at_start};
 use losses::{
     find_serving_node, has_missed_loss_of_slots, has_seen_evidence, judge_replica, lists_lost_slots,
@@ -75,6 +75,7 @@ pub(in crate::checks) fn with_unsaved_nodes(context: &Context<'_>, finding: Find
     }
 
     nodes.extend(nodes.iter().flat_map(|node| list_losers(context, node)).collect_vec());
+    nodes.extend(list_blocked_replicas(context));
 
     // The members are in one list that is sorted by label, so their addresses in memory have the same order.
     let position = |node: &&Member| std::ptr::from_ref(*node);
@@ -159,6 +160,7 @@ fn must_be_saved(context: &Context<'_>, node: &Member) -> bool {
         || starts_from_files
         || was_hidden_primary
         || has_stray_copy(view, node)
+        || is_blocked_by_its_disk(view, node)
         || may_have_last_copy(context, node)
 }
 
@@ -337,12 +339,18 @@ fn has_orphaned_keys(context: &Context<'_>, node: &Member) -> bool {
     context.history.orphaned_keys.get(&node.id).is_some_and(|orphans| orphans.keys > 0)
 }
 
+/// Whether the successor of a failed primary lacks some of its writes. Another replica may have got them, and lost them in a full sync.
+fn is_ahead_of_successor(context: &Context<'_>, primary: &Member) -> bool {
+    matches!(absence(context, primary.id), Seen { value, .. } if value.last_own_writes.is_some_and(|own| own.bytes > 0))
+}
+
 fn judge_failed_primary(context: &Context<'_>, primary: &Member) -> LastCopy {
     match replicated_writes(context, primary.id) {
         Seen { value: false, .. } => LastCopy::Probable,
         Seen { value: true, age } if was_seen_until_failure(context, primary, age) => {
             // Orphaned keys are not safe on the primary, because newer servers delete them when they start.
-            if has_orphaned_keys(context, primary) { LastCopy::Unknown } else { LastCopy::No }
+            let is_safe = !has_orphaned_keys(context, primary) && !is_ahead_of_successor(context, primary);
+            if is_safe { LastCopy::No } else { LastCopy::Unknown }
         }
         _ if primary.owns_slots() && group_candidates(context, primary).with_keys.is_empty() => {
             LastCopy::Probable

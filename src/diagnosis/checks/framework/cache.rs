@@ -24,6 +24,8 @@ pub(in crate::checks) struct AnswerCache {
     pub(in crate::checks) saves: ByNode<(Vec<&'static str>, String)>,
     /// The missing nodes whose last save has failed, and those whose disk is in doubt.
     pub(in crate::checks) failing_disks: OnceCell<(Vec<NodeId>, Vec<NodeId>)>,
+    /// The replicas that only a failing disk keeps from a full sync.
+    pub(in crate::checks) blocked_replicas: OnceCell<Vec<NodeId>>,
     /// A connected replica that its primary does not need.
     pub(in crate::checks) spare_replica: OnceCell<Option<NodeId>>,
     /// For each node, the seconds since any peer last received a pong from it. Sorted by node id.

@@ -127,6 +127,13 @@ fn lists_repair_the_hard_states() {
         watched(FailoverStalled, [Unreachable, Dead, Works], Works, Files::RdbOnFullDisks),
         unwatched(HiddenSuccessor, [Unreachable, CutOff, Dead], Works, Files::RdbOnFullDisks),
         watched(Nothing, [Stopped, Frozen, Dead], Works, Files::RdbOnFullDisks),
+        // The repair of a disk lets a replica with writes of its own sync.
+        watched(SplitBrain, [Works, Works, Stopped], Stopped, Files::RdbOnFullDisks),
+        unwatched(Restarted, [Frozen, Works, Stopped], Stopped, Files::RdbOnFullDisks),
+        // Only a replica that was not promoted had the last writes.
+        watched(HiddenSuccessor, [Stopped, Works, Works], Works, Files::Aof),
+        // A restart hides which primary has won a split brain.
+        unwatched(SplitBrain, [Frozen, Stopped, Stopped], Stopped, Files::None),
         // An old hold would keep a new replica empty.
         watched(RestartedAndHeld, [Frozen, Dead, Dead], Works, Files::Aof),
     ]);

@@ -16,6 +16,22 @@ pub(super) fn has_failed_to_save(context: &Context<'_>, node: &Member) -> bool {
     if node.is_up() { node.has_failed_to_save() } else { was_failing_to_save(context, node.id) }
 }
 
+/// Whether a running replica may have keys of its own that only its failing disk keeps from a full sync.
+pub(super) fn is_blocked_by_its_disk(view: &ClusterView, node: &Member) -> bool {
+    node.has_failed_to_save()
+        && node.keys() != Some(0)
+        && !node.is_link_up()
+        && view.primary_of(node).is_some_and(|primary| !primary.has_keys_of(node))
+}
+
+/// Lists the replicas for which [`is_blocked_by_its_disk`] holds. The steps of any finding may repair their disks.
+pub(super) fn list_blocked_replicas<'a>(context: &Context<'a>) -> Vec<&'a Member> {
+    let view = context.view;
+    let find_all =
+        || view.members.iter().filter(|it| is_blocked_by_its_disk(view, it)).map(|it| it.id).collect();
+    context.cache.blocked_replicas.get_or_init(find_all).iter().filter_map(|id| view.member(*id)).collect()
+}
+
 /// Gives the roles [`role::FAILED_SAVE`] and [`role::DOUBTFUL_DISK`] to a finding that names the nodes `named`. A step can bring back
 /// other nodes than those, so these roles are for the whole cluster.
 pub(super) fn with_failing_disks(context: &Context<'_>, finding: Finding, named: &[&Member]) -> Finding {

@@ -227,7 +227,9 @@ impl Scene {
                 self.wait(1);
                 self.world.servers[M1].stop();
                 self.world.start(M1);
-                self.world.servers[M1].has_hold = event == Event::RestartedAndHeld;
+                let primary = &mut self.world.servers[M1];
+                primary.has_hold = event == Event::RestartedAndHeld;
+                primary.has_failed_to_save = primary.is_disk_full;
                 self.wait(1);
             }
             Event::SlotsGivenAway => {
