@@ -26,8 +26,8 @@ mod results;
 pub mod settings;
 mod slots;
 
-pub(crate) use data_loss::DISPLACED;
 pub use data_loss::reports_losses;
+pub(crate) use data_loss::{DISPLACED, DISPLACING};
 pub use failover::Redundancy;
 pub use framework::context::Context;
 pub use framework::note::{NOTE_CODES, Note};

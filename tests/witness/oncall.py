@@ -314,7 +314,7 @@ class Operator:
         return status == 0
 
     def save_hidden_keys(self, way_forward: str, step: Json) -> bool:
-        """Follows what `rejoin` prints for a node with keys that no client can read. No poll shows these keys before the node is back."""
+        """Follows what `rejoin` prints for keys that no client can read. No poll shows them before their node is back."""
         for line in re.findall(r"\$ (.*)", way_forward):
             call = self.terminal.read(line)
             if not self.run(call, step):

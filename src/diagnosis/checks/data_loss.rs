@@ -10,13 +10,13 @@ pub(super) mod orphaned_keys;
 pub(super) mod persistence_failing;
 
 pub(super) use former_owner::slots_to_give_back;
-pub(crate) use last_copies::DISPLACED;
 pub(super) use last_copies::disks::find_replicas_that_cannot_save;
 pub(super) use last_copies::hidden_winners::list_losers;
 pub(super) use last_copies::recovery::{
     Recovery, choose_recovery, find_failed_winner, is_started_later, list_outdated_replicas,
 };
 pub(super) use last_copies::rivals::with_rivals;
+pub(crate) use last_copies::{DISPLACED, DISPLACING};
 pub(super) use last_copies::{
     find_primary_with_loss, has_stray_copy, may_have_last_copy, needs_protection, persistence_at_failure,
     was_empty_at_failure, with_unsaved_nodes,

@@ -146,7 +146,10 @@ fn may_have_received(replica: &Member, offset: u64, view: &ClusterView) -> bool 
     }
     let has_restarted = replica.link().is_some_and(|link| link.has_never_been_up);
     let is_behind = replica.replication().is_some_and(|it| it.offset.unwrap_or(0) < offset);
-    !has_restarted && !is_behind && !is_away(replica, view)
+    // The replica replaces its data with that of a new primary.
+    let primary = view.primary_of(replica).filter(|primary| primary.owns_slots() && primary.is_primary());
+    let loses_them = primary.is_some_and(|primary| !may_have_received(primary, offset, view));
+    !has_restarted && !is_behind && !loses_them && !is_away(replica, view)
 }
 
 fn is_away(replica: &Member, view: &ClusterView) -> bool {

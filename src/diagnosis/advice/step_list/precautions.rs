@@ -10,7 +10,7 @@ use crate::advice::procedures::{
 };
 use crate::advice::step::{ActionEffect, MarkedStep, Step};
 use crate::advice::templates::{Endangered, StepTemplate};
-use crate::checks::DISPLACED;
+use crate::checks::{DISPLACED, DISPLACING};
 use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_view::Member;
 use rce_cluster::model::finding::{Finding, Placeholder, role};
@@ -90,9 +90,9 @@ impl<'a> StepList<'a> {
             let mut returning = self.find_acted_nodes(template, roles);
             returning.retain(|node| !self.view.followers(node.id).any(is_promoted));
             let replicas = returning.iter().flat_map(|node| self.view.followers(node.id));
-            let displaced = self.finding.nodes_with_role(DISPLACED);
-            let primaries = returning.iter().filter_map(|node| self.view.primary_of(node));
-            let others = replicas.chain(primaries.filter(|primary| displaced.contains(&primary.id)));
+            let displacing = self.finding.nodes_with_role(DISPLACING);
+            let winners = returning.iter().filter(|node| displacing.contains(&node.id));
+            let others = replicas.chain(winners.filter_map(|node| self.view.primary_of(node)));
             nodes.extend(others.filter(|node| node.is_up() && known.insert(node.id)));
         }
         nodes

@@ -13,7 +13,7 @@ mod stakes;
 use crate::checks::failover::group_candidates;
 use crate::checks::framework::cache::LastCopy;
 use crate::checks::framework::remembered::{
-    absence, find_last_claim, last_key_loss, last_keys, last_persistence, replicated_writes,
+    find_last_claim, last_key_loss, last_keys, last_persistence, replicated_writes,
 };
 use crate::checks::node_states::{
     list_protected_nodes, seconds_since_any_pong, seconds_since_last_reply, was_seen_until_failure,
@@ -36,6 +36,9 @@ use recovery::{is_started_first, is_started_later};
 
 /// The role of primaries that lose their slots when one of their replicas returns, because it has taken over while it was cut off.
 pub(crate) const DISPLACED: &str = "DISPLACED";
+
+/// The role of these replicas.
+pub(crate) const DISPLACING: &str = "DISPLACING";
 
 /// Returns which files a node that is down was writing when it failed: an AOF, snapshots or none. `None` if the exporter did not see
 /// that.
@@ -85,7 +88,7 @@ pub(in crate::checks) fn with_unsaved_nodes(context: &Context<'_>, finding: Find
     let direct = nodes.iter().flat_map(|node| view.followers(node.id));
     let replicas = direct.flat_map(|replica| view.followers(replica.id).chain([replica]));
     let may_return =
-        |node: &Member| is_started_later(context, node) || find_last_claim(context, node.id).is_some();
+        |node: &Member| is_started_as_replica(context, node) || find_last_claim(context, node.id).is_some();
     nodes.extend(replicas.filter(|node| node.is_up() || may_return(node)).collect_vec());
     nodes.sort_by_key(position);
     nodes.dedup_by_key(|node| node.id);
@@ -124,6 +127,9 @@ fn list_roles(context: &Context<'_>, node: &Member) -> Vec<&'static str> {
     if has_hidden_winner(context, node) {
         roles.push(DISPLACED);
     }
+    if !list_losers(context, node).is_empty() {
+        roles.push(DISPLACING);
+    }
     if is_started_later(context, node) {
         roles.push(role::STARTED_LATER);
     }
@@ -149,7 +155,7 @@ fn must_be_saved(context: &Context<'_>, node: &Member) -> bool {
     let loses_slots = is_loser
         || has_hidden_winner(context, node)
         || (node.owns_slots() && find_heir(view, node).is_some());
-    let starts_from_files = (is_started_later(context, node) || is_started_first(context, node))
+    let starts_from_files = (is_started_as_replica(context, node) || is_started_first(context, node))
         && node.has_its_address()
         && !has_no_keys_left(context, node);
 
@@ -162,6 +168,13 @@ fn must_be_saved(context: &Context<'_>, node: &Member) -> bool {
         || has_stray_copy(view, node)
         || is_blocked_by_its_disk(view, node)
         || may_have_last_copy(context, node)
+}
+
+/// Whether a stopped replica gets a full sync when the steps have started it: from its restarted primary, or from a hidden winner.
+fn is_started_as_replica(context: &Context<'_>, node: &Member) -> bool {
+    let view = context.view;
+    is_started_later(context, node)
+        || (view.is_stopped(node) && view.primary_of(node).is_some_and(|it| has_hidden_winner(context, it)))
 }
 
 /// Whether a stopped primary may have owned the unassigned slots, and one of its replicas may have their keys in memory. The primary can
@@ -339,18 +352,12 @@ fn has_orphaned_keys(context: &Context<'_>, node: &Member) -> bool {
     context.history.orphaned_keys.get(&node.id).is_some_and(|orphans| orphans.keys > 0)
 }
 
-/// Whether the successor of a failed primary lacks some of its writes. Another replica may have got them, and lost them in a full sync.
-fn is_ahead_of_successor(context: &Context<'_>, primary: &Member) -> bool {
-    matches!(absence(context, primary.id), Seen { value, .. } if value.last_own_writes.is_some_and(|own| own.bytes > 0))
-}
-
 fn judge_failed_primary(context: &Context<'_>, primary: &Member) -> LastCopy {
     match replicated_writes(context, primary.id) {
         Seen { value: false, .. } => LastCopy::Probable,
         Seen { value: true, age } if was_seen_until_failure(context, primary, age) => {
             // Orphaned keys are not safe on the primary, because newer servers delete them when they start.
-            let is_safe = !has_orphaned_keys(context, primary) && !is_ahead_of_successor(context, primary);
-            if is_safe { LastCopy::No } else { LastCopy::Unknown }
+            if has_orphaned_keys(context, primary) { LastCopy::Unknown } else { LastCopy::No }
         }
         _ if primary.owns_slots() && group_candidates(context, primary).with_keys.is_empty() => {
             LastCopy::Probable

@@ -111,6 +111,8 @@ fn lists_repair_the_hard_states() {
         watched(HiddenSuccessor, [Stopped, Stopped, Dead], Works, Files::None),
         watched(HiddenSuccessor, [Stopped, Unreachable, Dead], Works, Files::None),
         watched(HiddenSuccessor, [Dead, Stopped, Stopped], Stopped, Files::Aof),
+        watched(HiddenSuccessor, [Dead, Frozen, Stopped], Stopped, Files::Aof),
+        watched(HiddenSuccessor, [Stopped, Frozen, Stopped], Stopped, Files::None),
         watched(SuccessorLostItsSlots, [Works, Stopped, Dead], Works, Files::Aof),
         // The loser of a split brain waits for its first sync.
         watched(SplitBrain, [Works, Stopped, Stopped], Stopped, Files::Aof),
