@@ -170,7 +170,10 @@ impl ConnectionTable {
         }
     }
 
-    pub(super) fn close_timed_out(&self) {
+    /// Closes the connections that have timed out. Returns the time in which no other one can time out, also none that is opened later.
+    pub(super) fn close_timed_out(&self) -> Duration {
+        let mut calm =
+            self.limits.header_timeout.min(self.limits.idle_timeout).min(self.limits.request_timeout);
         for connection in &self.connections {
             let (phase, since) = connection.requests.phase();
             let limit = match phase {
@@ -178,11 +181,14 @@ impl ConnectionTable {
                 Phase::Idle => self.limits.idle_timeout,
                 Phase::Busy => self.limits.request_timeout,
             };
-            if since.elapsed() > limit {
+            if let Some(left) = limit.checked_sub(since.elapsed()) {
+                calm = calm.min(left);
+            } else {
                 tracing::debug!(client = %connection.client, ?phase, "closing an HTTP connection: timeout");
                 connection.task.abort();
             }
         }
+        calm
     }
 
     /// Closes connections until the responses that clients have not read fit into their limit.

@@ -40,7 +40,7 @@ const MAX_STREAMS: u32 = 16;
 /// The HTTP/2 flow control window for request bodies, in bytes. It is the protocol's initial size, because no route reads a body.
 const REQUEST_WINDOW: u32 = 65_535;
 
-/// Time between two checks for connections that have timed out.
+/// The least time between two checks for connections that have timed out.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Pause after a failed `accept`. Without it, a process out of file descriptors would use a whole core.
@@ -99,7 +99,7 @@ pub async fn serve(
                 eviction.reset();
             }
             () = responded.notified() => connections.limit_unread_responses(),
-            _ = check.tick() => connections.close_timed_out(),
+            _ = check.tick() => check.reset_after(connections.close_timed_out().max(CHECK_INTERVAL)),
         }
     }
 
