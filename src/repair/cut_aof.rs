@@ -130,6 +130,7 @@ async fn read_contents(path: &Path, terminal: Terminal) -> std::result::Result<C
         .into());
     }
 
+    let size = path.metadata()?.len();
     let mut input = RespReader::new(File::open(path)?);
     let mut progress = Progress::new(terminal);
     let mut contents = Contents::default();
@@ -152,7 +153,7 @@ async fn read_contents(path: &Path, terminal: Terminal) -> std::result::Result<C
             b"FLUSHALL" | b"FLUSHDB" => contents.flushes.push(transaction.unwrap_or(start)),
             _ => {}
         }
-        progress.report(|| format!("Read {} of {}.", format_bytes(start), path.display()));
+        progress.advance(start, size, || format!("Reading {}", path.display()));
     }
 }
 

@@ -76,7 +76,7 @@ pub(super) async fn run(session: &mut Session, arguments: &MoveOrphans) -> Resul
     let mut scanner = KeyScanner::open(session, orphans.server, &orphans.info).await?;
     scanner.importing = slots.clone();
     scanner.reads_only_importing = true;
-    let mut restorer = Restorer::start(session).await?;
+    let mut restorer = Restorer::start(session, orphans.keys).await?;
     let mut obstacle = None;
     while let Some(batch) = scanner.read_batch().await? {
         if !batch.keys.is_empty() {

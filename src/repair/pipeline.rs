@@ -41,6 +41,8 @@ pub(super) struct Pipeline {
     pub(super) bytes: Vec<u8>,
     /// The name of the first command that can change a server.
     pub(super) first_change: Option<String>,
+    /// The buffer in which each command is packed.
+    command: redis::Cmd,
 }
 
 impl Pipeline {
@@ -58,18 +60,18 @@ impl Pipeline {
         if self.first_change.is_none() && !READS.iter().any(is_called) {
             self.first_change = Some(name_command(words));
         }
-        pack_command(&mut self.bytes, words);
+
+        self.command.clear();
+        for word in words {
+            self.command.arg(word.as_ref());
+        }
+        self.command.write_packed_command(&mut self.bytes);
     }
 }
 
 /// Appends a command in the Redis protocol.
 pub(super) fn pack_command(bytes: &mut Vec<u8>, words: &[impl AsRef<[u8]>]) {
-    let size = words.iter().map(|word| word.as_ref().len()).sum();
-    let mut command = redis::Cmd::with_capacity(words.len(), size);
-    for word in words {
-        command.arg(word.as_ref());
-    }
-    command.write_packed_command(bytes);
+    bytes.extend(Pipeline::from_command(words).bytes);
 }
 
 /// The name of a command, without its arguments.

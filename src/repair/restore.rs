@@ -31,7 +31,7 @@ use rce_diagnosis::operations::decision::{Announcement, Harm};
 use rce_diagnosis::operations::huge_keys::find_pause;
 use rce_diagnosis::operations::key_access::list_databases;
 use rce_diagnosis::operations::nodes::parse_target;
-use rce_diagnosis::operations::reply_room::BATCH_BYTES;
+use rce_diagnosis::operations::reply_room::{BATCH_BYTES, BATCH_KEYS};
 use rce_diagnosis::operations::routes::list_owners_awaiting_coverage;
 use rce_diagnosis::operations::server_state::{Reliance, count_keys};
 use rce_diagnosis::operations::topology::set::FULL_COVERAGE;
@@ -116,7 +116,7 @@ pub(super) async fn restore_file(
     keys: u64,
     slots: &SlotSet,
 ) -> Result<Tally> {
-    let restorer = Restorer::start(session).await?;
+    let restorer = Restorer::start(session, keys).await?;
     let _permit = session.reserve_transfer().await;
     let mut reader = KeyReader::open(path).await?;
     let tally = transfer(session, restorer, Batch::default(), Source::File(&mut reader), slots).await?;
@@ -150,10 +150,15 @@ async fn verify_and_restore(session: &mut Session, path: &Path, arguments: &Rest
         async |session: &Session, slots: &SlotSet| count_missing_in_file(session, path, slots).await;
     let mut result = None;
     if !slots.is_empty() {
-        let missing = count_missing(session, &slots).await;
-        let scope =
-            if contents.slots.is_subset(&slots) { "" } else { " Only the owners that get keys are counted." };
-        session.print(format!("{}.{scope}", describe_missing(missing, contents.keys)));
+        if is_worth_counting(session, contents.keys) {
+            let missing = count_missing(session, &slots).await;
+            let scope = if contents.slots.is_subset(&slots) {
+                ""
+            } else {
+                " Only the owners that get keys are counted."
+            };
+            session.print(format!("{}.{scope}", describe_missing(missing, contents.keys)));
+        }
 
         confirm_file(session, &arguments.source, &contents).await?;
         let tally = restore_file(session, path, contents.keys, &slots).await?;
@@ -162,6 +167,11 @@ async fn verify_and_restore(session: &mut Session, path: &Path, arguments: &Rest
     }
 
     require_no_doubt(session, &doubtful, count_missing, result).await
+}
+
+/// Whether the missing keys are counted before a restore. If nobody decides by that number, only a single batch is counted.
+fn is_worth_counting(session: &Session, keys: u64) -> bool {
+    session.terminal.can_stop_at_announcement() || keys <= BATCH_KEYS as u64
 }
 
 fn describe_empty(name: &str) -> String {
@@ -265,7 +275,7 @@ async fn restore_stream(session: &mut Session, mut reader: KeyReader, arguments:
         let checked = reader.contents.list_own_slots();
         let source =
             if may_merge { Source::ForeignStream(&mut reader, checked) } else { Source::File(&mut reader) };
-        let restorer = Restorer::start(session).await?;
+        let restorer = Restorer::start(session, 0).await?;
         let _permit = session.reserve_transfer().await;
         let tally = transfer(session, restorer, first, source, &slots).await?;
         result = Some(tally.to_string());
@@ -310,8 +320,10 @@ async fn restore_server(session: &mut Session, target: &Target, arguments: &Rest
     }
 
     let keys = count_keys(info);
-    let missing = count_missing(session, &slots).await;
-    session.print(format!("{}.", describe_missing(missing, keys)));
+    if is_worth_counting(session, keys) {
+        let missing = count_missing(session, &slots).await;
+        session.print(format!("{}.", describe_missing(missing, keys)));
+    }
 
     let summary = format!("Restore the keys of {target} that the cluster lacks.");
     let subject = format!("the {} of {target}", format_keys(keys));
@@ -324,7 +336,7 @@ async fn restore_server(session: &mut Session, target: &Target, arguments: &Rest
     confirm(session, Announcement::new(summary), &subject, &huge_keys).await?;
 
     let libraries = scanner.read_libraries(info).await?;
-    let restorer = Restorer::start(session).await?;
+    let restorer = Restorer::start(session, keys).await?;
     let permit = session.reserve_transfer().await;
     let tally = transfer(session, restorer, libraries, Source::Server(&mut scanner), &slots).await?;
     drop(permit);
@@ -376,7 +388,7 @@ async fn transfer(
         batch.keys.retain(|key| slots.contains(compute_slot(&key.name)));
         restorer.tally.skipped += (read_keys - batch.keys.len()) as u64;
 
-        if batch.count_bytes() > 4 * BATCH_BYTES {
+        if batch.count_bytes() > 2 * BATCH_BYTES {
             // A huge batch is dropped before the next one is read, so that two huge keys are never in memory together.
             restorer.restore(session, &batch).await?;
             drop(batch);

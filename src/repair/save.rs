@@ -223,7 +223,7 @@ async fn copy_keys(session: &mut Session, target: &Target, file: &mut KeyWriter)
     let mut progress = Progress::new(session.terminal);
     while let Some(batch) = read_patiently(session, &mut scanner, KeyScanner::read_batch).await? {
         file.write_batch(&batch).await?;
-        progress.report(|| format!("So far: {} saved.", format_keys(file.keys)));
+        progress.advance(file.keys, counted, || format!("So far: {} saved", format_keys(file.keys)));
     }
 
     if let Some(slots) = readable

@@ -155,7 +155,7 @@ async fn wait_until_idle(session: &Session, server: &mut Connection, what: &str)
         }
 
         let total = info.unsigned("current_save_keys_total").unwrap_or(0);
-        progress.report(|| format!("Waiting for {what}: {} of {total} keys.", keys.unwrap_or(0)));
+        progress.advance(keys.unwrap_or(0), total, || format!("Waiting for {what}"));
         tokio::time::sleep(PAUSE).await;
     }
 }

@@ -1,22 +1,23 @@
 //! Prints messages and progress on the terminal, and asks the person for confirmation and for a login.
 
+mod progress;
+
 use std::io::{self, IsTerminal, Write};
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use rustix::termios::{LocalModes, OptionalActions, Termios, tcgetattr, tcsetattr};
 use secrecy::SecretString;
 
 use super::error::{RepairError, Result};
+use progress::BARS;
+pub(super) use progress::Progress;
 use rce_cluster::model::control_characters::replace_in_lines;
 use rce_cluster::model::formats::format_seconds;
 use rce_daemon::run::output::print_error;
 use rce_diagnosis::operations::arguments::{Operation, Repair};
 use rce_diagnosis::operations::decision::{Harm, Refusal};
-
-/// Time between two lines about the progress of long work.
-const PROGRESS_INTERVAL: Duration = Duration::from_secs(3);
 
 /// How long a question waits for an answer. Without a limit, a process in a pod would wait forever, because it gets no signal when its
 /// `kubectl` is gone.
@@ -68,15 +69,17 @@ impl Terminal {
     }
 
     pub(super) fn print_error(self, text: &str) {
-        print_error(&self.add_label(text));
+        BARS.suspend(|| print_error(&self.add_label(text)));
     }
 
     /// Prints a line. Write errors are ignored, so that a closed pipe does not stop the operation.
     pub(super) fn print(self, text: &str) {
         if self.prints_keys {
-            return print_error(text);
+            return BARS.suspend(|| print_error(text));
         }
-        writeln!(io::stdout(), "{}", replace_in_lines(&self.add_label(text))).unwrap_or_default();
+        BARS.suspend(|| {
+            writeln!(io::stdout(), "{}", replace_in_lines(&self.add_label(text))).unwrap_or_default()
+        });
     }
 
     /// Prints why an operation has ended, and returns the exit code.
@@ -158,6 +161,7 @@ async fn read_answer(prompt: &str) -> String {
     if HAS_EXPIRED.load(Ordering::Relaxed) {
         return String::new();
     }
+    BARS.clear().unwrap_or_default();
     write!(io::stderr(), "{}", replace_in_lines(prompt)).unwrap_or_default();
     let line = tokio::task::spawn_blocking(|| io::stdin().lines().next()?.ok());
     let Ok(line) = tokio::time::timeout(ANSWER_WAIT, line).await else {
@@ -207,25 +211,5 @@ impl HiddenInput {
 impl Drop for HiddenInput {
     fn drop(&mut self) {
         tcsetattr(io::stdin(), OptionalActions::Now, &self.0).unwrap_or_default();
-    }
-}
-
-/// Prints the progress of long work every few seconds, and nothing about short work.
-pub(super) struct Progress {
-    terminal: Terminal,
-    printed_at: Instant,
-}
-
-impl Progress {
-    pub(super) fn new(terminal: Terminal) -> Self {
-        Self { terminal, printed_at: Instant::now() }
-    }
-
-    /// Prints this line if it is time for one.
-    pub(super) fn report(&mut self, describe: impl FnOnce() -> String) {
-        if self.printed_at.elapsed() >= PROGRESS_INTERVAL {
-            self.terminal.print(&describe());
-            self.printed_at = Instant::now();
-        }
     }
 }

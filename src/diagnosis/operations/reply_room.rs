@@ -9,10 +9,23 @@ use rce_cluster::model::info::Info;
 use rce_cluster::shard::MemoryUse;
 
 /// The most bytes of keys in one batch.
-pub const BATCH_BYTES: u64 = 1 << 20;
+pub const BATCH_BYTES: u64 = 4 << 20;
+
+/// The most keys in one batch.
+pub const BATCH_KEYS: usize = 32_768;
+
+/// The most keys of one `SCAN`. More would block the server for longer than a few milliseconds.
+pub const SCANNED_KEYS: usize = 8192;
+
+/// The least bytes that a key in a pipeline is taken to need on the server, and the bytes of a key whose size is unknown.
+const SMALL_KEY_BYTES: u64 = 128;
+const USUAL_KEY_BYTES: u64 = 512;
 
 /// The bytes of keys in one batch from a full node. The connection of any client takes as much.
 const FULL_NODE_BYTES: u64 = 32 << 10;
+
+/// The bytes of keys in one batch from a full cache that evicts keys anyway.
+const FULL_CACHE_BYTES: u64 = 128 << 10;
 
 /// The largest key that is read from a full cache that evicts keys anyway.
 const FULL_CACHE_KEY_BYTES: u64 = 256 << 10;
@@ -45,10 +58,23 @@ impl ReplyRoom {
         }
     }
 
-    /// The bytes of keys in one batch: an eighth of the free memory, between 32 KiB and 1 MiB.
+    /// The bytes of keys in one batch: an eighth of the free memory, between 32 KiB and 4 MiB.
     pub fn choose_batch_bytes(self) -> u64 {
         let free = self.memory.and_then(MemoryUse::measure_room);
-        free.map_or(BATCH_BYTES, |free| (free / 8).clamp(FULL_NODE_BYTES, BATCH_BYTES))
+        let least = if self.has_evicted { FULL_CACHE_BYTES } else { FULL_NODE_BYTES };
+        free.map_or(BATCH_BYTES, |free| (free / 8).clamp(least, BATCH_BYTES))
+    }
+
+    /// How many keys one `SCAN` may list, because the names and the replies about their sizes take memory, too. `key_bytes` is the mean
+    /// memory of the keys with their names, if that is known.
+    pub fn choose_scanned_keys(self, key_bytes: Option<u64>) -> usize {
+        let key_bytes = key_bytes.unwrap_or(USUAL_KEY_BYTES).clamp(SMALL_KEY_BYTES, USUAL_KEY_BYTES);
+        SCANNED_KEYS.min((self.choose_batch_bytes() / key_bytes) as usize)
+    }
+
+    /// How many commands with a short reply, such as `EXISTS`, one pipeline may have.
+    pub fn choose_lookups(self) -> usize {
+        (self.choose_batch_bytes() / SMALL_KEY_BYTES) as usize
     }
 
     /// The most memory that a key may take, so that its reply does no harm. Returns `None` if no key of the server can exceed that.

@@ -13,10 +13,7 @@ use rce_cluster::model::info::parse_digits;
 use rce_cluster::model::slots::{SlotSet, compute_slot};
 use rce_diagnosis::operations::huge_keys::KeySize;
 use rce_diagnosis::operations::origin::Origin;
-use rce_diagnosis::operations::reply_room::BATCH_BYTES;
-
-/// The most keys in one batch.
-const BATCH_KEYS: usize = 4096;
+use rce_diagnosis::operations::reply_room::{BATCH_BYTES, BATCH_KEYS};
 
 /// The bytes at the end of a file that certainly contain its last line.
 const END_BYTES: u64 = 64;
@@ -57,6 +54,8 @@ pub(crate) struct KeyReader {
     name: String,
     pub(crate) contents: Contents,
     database: u32,
+    /// The size of the file; 0 for a pipe.
+    bytes: u64,
 }
 
 impl KeyReader {
@@ -69,8 +68,9 @@ impl KeyReader {
 
     /// Reads the first command, which has the version and the origin.
     pub(crate) async fn from_file(file: File, name: String) -> Result<Self> {
+        let bytes = file.metadata().map_or(0, |metadata| metadata.len());
         let mut this =
-            Self { input: RespReader::new(file), name, contents: Contents::default(), database: 0 };
+            Self { input: RespReader::new(file), name, contents: Contents::default(), database: 0, bytes };
         let first = match this.input.read_command().await {
             Ok(None) => return Err(this.reject(&ReadError::CutOff)),
             Ok(Some(words)) => words,
@@ -102,9 +102,14 @@ impl KeyReader {
     pub(crate) async fn verify(&mut self, terminal: Terminal) -> Result<()> {
         let mut progress = Progress::new(terminal);
         while self.read_batch().await?.is_some() {
-            progress.report(|| format!("Verifying {}.", self.name));
+            self.report(&mut progress, || format!("Verifying {}", self.name));
         }
         Ok(())
+    }
+
+    /// Shows which part of the file was read.
+    pub(crate) fn report(&self, progress: &mut Progress, describe: impl FnOnce() -> String) {
+        progress.advance(self.input.offset, self.bytes, describe);
     }
 
     async fn fill_batch(&mut self) -> std::result::Result<Batch, ReadError> {

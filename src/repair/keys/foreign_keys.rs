@@ -6,6 +6,7 @@ use crate::connection::Connection;
 use crate::disks::{TEST_DISK, check_test, test_disks};
 use crate::error::{RepairError, Result};
 use crate::session::Session;
+use crate::terminal::Progress;
 use rce_cluster::model::cluster_nodes::{ClusterNodes, NodeId, SlotDirection};
 use rce_cluster::model::cluster_view::Member;
 use rce_cluster::model::formats::format_keys;
@@ -145,12 +146,16 @@ pub(crate) async fn import_foreign_slots(
     }
 
     session.add_marks(&server.target, &unmarked);
+    let mut progress = Progress::new(session.terminal);
+    let mut marked = 0;
     for chunk in owners.into_iter().collect_vec().chunks(MARKED_AT_ONCE) {
         // A server whose marks reach its replicas waits for them, which it cannot do within a transaction.
         if !marks_reach_replicas {
             test_disk_with_marks(session, server, chunk).await?;
         }
         server.call_all(&chunk.iter().map(|(slot, owner)| write_import(*slot, *owner)).collect_vec()).await?;
+        marked += chunk.len() as u64;
+        progress.advance(marked, unmarked.len().into(), || format!("Marking the slots on {}", server.target));
     }
     Ok(slots)
 }

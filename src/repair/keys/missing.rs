@@ -3,9 +3,11 @@
 //! A count changes nothing and never fails a run. It is `None` after any error, and if the slot of a key is open or not served.
 
 use std::collections::BTreeMap;
-use std::collections::btree_map::Entry;
 use std::path::Path;
 
+use futures_util::future::join_all;
+
+use super::reads::{KEY, ScanPage, call_for_keys};
 use crate::connection::Connection;
 use crate::key_file::file_reader::KeyReader;
 use crate::session::Session;
@@ -13,14 +15,14 @@ use crate::terminal::Progress;
 use rce_cluster::model::address::Target;
 use rce_cluster::model::formats::{format_keys, format_with_commas};
 use rce_cluster::model::info::Info;
-use rce_cluster::model::reply::Reply;
 use rce_cluster::model::slots::{SlotSet, compute_slot};
 use rce_diagnosis::operations::key_access::list_databases;
+use rce_diagnosis::operations::reply_room::{ReplyRoom, SCANNED_KEYS};
 use rce_diagnosis::operations::routes::{Route, Routes};
+use rce_diagnosis::operations::server_state::count_keys;
 use rce_polling::system_clock::wall_time;
 
-/// The most keys that are looked up at once. Larger buffers could make a full node evict keys.
-const LOOKUPS: usize = 256;
+const COUNTING: &str = "Counting the keys that the cluster lacks";
 
 /// Formats "The cluster lacks 3 of the 10 keys", without a full stop. `keys` is the number of all keys in the copy.
 pub(crate) fn describe_missing(missing: Option<u64>, keys: u64) -> String {
@@ -33,6 +35,7 @@ pub(crate) async fn count_missing_in_file(session: &Session, path: &Path, slots:
     let _permit = session.reserve_transfer().await;
     let mut reader = KeyReader::open(path).await.ok()?;
     let mut counter = MissingKeys::new(session);
+    let mut progress = Progress::new(session.terminal);
 
     while let Some(batch) = reader.read_batch().await.ok()? {
         let now_ms = wall_time().0 / 1000;
@@ -44,6 +47,7 @@ pub(crate) async fn count_missing_in_file(session: &Session, path: &Path, slots:
             }
         }
         counter.look_up(batch.database, &names).await?;
+        reader.report(&mut progress, || COUNTING.to_owned());
     }
     Some(counter.count)
 }
@@ -57,21 +61,21 @@ pub(crate) async fn count_missing_on_server(
 ) -> Option<u64> {
     let _permit = session.reserve_transfer().await;
     let mut counter = MissingKeys::new(session);
+    let mut progress = Progress::new(session.terminal);
 
+    let mut listed = 0;
     for database in list_databases(info) {
         source.select(database).await.ok()?;
-        let mut cursor = 0_u64;
-        loop {
-            let reply = source.call(&["SCAN", &cursor.to_string(), "COUNT", "1000"]).await.ok()?;
-            let [next, Reply::Array(names)] = reply.array()? else { return None };
-            let mut names = Vec::from_iter(names.iter().filter_map(Reply::bytes));
-            names.retain(|name| slots.contains(compute_slot(name)));
-            counter.look_up(database, &names).await?;
+        let mut next = Some(0);
+        while let Some(cursor) = next {
+            let page = ScanPage::read(&mut source, cursor, SCANNED_KEYS).await.ok()?;
+            let names =
+                page.names.iter().map(Vec::as_slice).filter(|name| slots.contains(compute_slot(name)));
+            counter.look_up(database, &Vec::from_iter(names)).await?;
 
-            cursor = next.text()?.parse().ok()?;
-            if cursor == 0 {
-                break;
-            }
+            next = page.next;
+            listed += page.names.len() as u64;
+            progress.advance(listed, count_keys(info), || COUNTING.to_owned());
         }
     }
     Some(counter.count)
@@ -81,43 +85,51 @@ pub(crate) async fn count_missing_on_server(
 struct MissingKeys<'a> {
     session: &'a Session,
     routes: Routes,
-    owners: BTreeMap<Target, Connection>,
-    progress: Progress,
+    owners: BTreeMap<Target, (Connection, Info)>,
     count: u64,
 }
 
 impl<'a> MissingKeys<'a> {
     fn new(session: &'a Session) -> Self {
-        Self {
-            session,
-            routes: Routes::from_view(&session.view),
-            owners: BTreeMap::new(),
-            progress: Progress::new(session.terminal),
-            count: 0,
-        }
+        Self { session, routes: Routes::from_view(&session.view), owners: BTreeMap::new(), count: 0 }
     }
 
-    /// Sends `EXISTS` for each key to the owner of its slot, and adds the missing keys to the count.
+    /// Looks for each key on the owner of its slot, on all owners at the same time, and adds the missing keys to the count.
     async fn look_up(&mut self, database: u32, names: &[&[u8]]) -> Option<()> {
-        let mut by_owner: BTreeMap<&Target, Vec<_>> = BTreeMap::new();
+        let mut by_owner: BTreeMap<&Target, Vec<&[u8]>> = BTreeMap::new();
         for name in names {
             let Route::Owner(target) = self.routes.find(compute_slot(name)) else { return None };
-            by_owner.entry(target).or_default().push([&b"EXISTS"[..], *name]);
+            by_owner.entry(target).or_default().push(name);
         }
 
-        for (target, commands) in by_owner {
-            let owner = match self.owners.entry(target.clone()) {
-                Entry::Occupied(open) => open.into_mut(),
-                Entry::Vacant(place) => place.insert(self.session.connect(target).await.ok()?),
-            };
-            owner.select(database).await.ok()?;
-            for part in commands.chunks(LOOKUPS) {
-                let replies = owner.call_all(part).await.ok()?;
-                self.count += replies.iter().filter(|reply| matches!(reply, Reply::Int(0))).count() as u64;
+        for &target in by_owner.keys() {
+            if !self.owners.contains_key(target) {
+                let mut owner = self.session.connect(target).await.ok()?;
+                let info = owner.read_info().await.ok()?;
+                self.owners.insert(target.clone(), (owner, info));
             }
         }
 
-        self.progress.report(|| "Counting the keys that the cluster lacks.".to_owned());
+        let counts = self.owners.iter_mut().filter_map(|(target, (owner, info))| {
+            Some(count_missing(owner, info, database, by_owner.get(target)?))
+        });
+        self.count += join_all(counts).await.into_iter().sum::<Option<u64>>()?;
         Some(())
     }
+}
+
+/// Counts the keys that a server lacks. `info` is its `INFO` from the beginning of the count.
+async fn count_missing(server: &mut Connection, info: &Info, database: u32, names: &[&[u8]]) -> Option<u64> {
+    server.select(database).await.ok()?;
+    if count_keys(info) == 0 {
+        return Some(names.len() as u64);
+    }
+
+    let mut missing = 0;
+    for part in names.chunks(ReplyRoom::from_info(info).choose_lookups()) {
+        for reply in call_for_keys(server, &[&["EXISTS", KEY]], part, &SlotSet::new()).await.ok()? {
+            missing += u64::from(reply.unsigned()? == 0);
+        }
+    }
+    Some(missing)
 }

@@ -10,13 +10,13 @@ use crate::error::{RepairError, Result};
 use crate::key_file::batch::{SavedKey, pack_restores, quote_key};
 use crate::pipeline::Pipeline;
 use crate::terminal::Terminal;
-use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::info::Info;
 use rce_cluster::model::reply::Reply;
 use rce_cluster::shard::MemoryUse;
 use rce_diagnosis::operations::decision::{Harm, Refusal};
 use rce_diagnosis::operations::huge_keys::{KeySize, find_pause};
-use rce_diagnosis::operations::reply_room::BATCH_BYTES;
+use rce_diagnosis::operations::reply_room::{BATCH_BYTES, ReplyRoom, SCANNED_KEYS};
 use rce_diagnosis::operations::room::{MAX_GROWTH, MIN_GROWTH, count_fitting, describe_overflow};
 use rce_polling::system_clock::wall_time;
 
@@ -55,6 +55,10 @@ pub(super) struct Owner {
     /// Whether the memory of the server is checked before keys are sent. It is `false` if the server is known to have no
     /// `maxmemory`, or if the person has accepted that the server gets full.
     minds_memory: bool,
+    /// Whether the server had no keys, and none of the restored keys has existed so far. No key is then looked up first.
+    lacks_all_keys: bool,
+    /// The most keys that are looked up at once.
+    lookups: usize,
     /// The highest ratio seen so far between the memory that a restored key takes on the server and its serialized size.
     growth: u64,
     /// If the last key was sent alone: its size, and the server's used memory before it was sent. The next `INFO` then gives `growth`.
@@ -63,7 +67,21 @@ pub(super) struct Owner {
 
 impl Owner {
     pub(super) fn new(server: Connection, view: Arc<ClusterView>, longest_value: u64) -> Self {
-        Self { server, view, longest_value, minds_memory: true, growth: MIN_GROWTH, last_single: None }
+        let node = view.members.iter().find(|node| node.replies_at() == Some(&server.target));
+        let lacks_all_keys = node.is_some_and(|node| node.keys() == Some(0));
+        let lookups = node
+            .and_then(Member::info)
+            .map_or(SCANNED_KEYS, |info| ReplyRoom::from_info(info).choose_lookups());
+        Self {
+            server,
+            view,
+            longest_value,
+            minds_memory: true,
+            lacks_all_keys,
+            lookups,
+            growth: MIN_GROWTH,
+            last_single: None,
+        }
     }
 
     /// Restores the keys that the server lacks. The flag next to each key is set if the key needs ASKING. Returns an outcome for
@@ -83,13 +101,19 @@ impl Owner {
             result => result?,
         }
 
-        let mut outcomes = self.find_existing(keys).await?;
+        let mut outcomes = Vec::with_capacity(keys.len());
+        for part in keys.chunks(self.lookups) {
+            if self.lacks_all_keys {
+                outcomes.extend(part.iter().map(|_| Outcome::Restored));
+            } else {
+                outcomes.extend(self.find_existing(part).await?);
+            }
+        }
         for ((key, _), outcome) in keys.iter().zip(&mut outcomes) {
-            if *outcome == Outcome::Restored && !self.announce_pause(key, terminal) {
-                *outcome = Outcome::Rejected(format!(
-                    "it would block {} so long that it can fail over",
-                    self.server.target
-                ));
+            if *outcome == Outcome::Restored
+                && let Some(reason) = self.find_obstacle(key, terminal)
+            {
+                *outcome = Outcome::Rejected(reason);
             }
         }
         let missing = Vec::from_iter(outcomes.iter().positions(|outcome| *outcome == Outcome::Restored));
@@ -115,7 +139,22 @@ impl Owner {
             }
             done += count;
         }
+
+        self.lacks_all_keys &=
+            outcomes.iter().all(|outcome| matches!(outcome, Outcome::Restored | Outcome::Expired));
         Ok(outcomes)
+    }
+
+    /// Why a missing key must not be sent.
+    fn find_obstacle(&self, key: &SavedKey, terminal: Terminal) -> Option<String> {
+        let node = &self.server.target;
+        if key.value.len() as u64 > self.longest_value {
+            return Some(format!("it is larger than proto-max-bulk-len of {node}"));
+        }
+        if !self.announce_pause(key, terminal) {
+            return Some(format!("it would block {node} so long that it can fail over"));
+        }
+        None
     }
 
     /// Prints a caution if a key is huge. Returns whether the key may be sent, which a risk forbids unless the person accepts it.
@@ -135,7 +174,7 @@ impl Owner {
 
     async fn send_keys(&mut self, keys: &[(&SavedKey, bool)]) -> Result<Vec<Outcome>> {
         let usual_patience = self.server.patience;
-        if keys.iter().map(|(key, _)| key.count_bytes()).sum::<u64>() > 4 * BATCH_BYTES {
+        if keys.iter().map(|(key, _)| key.count_bytes()).sum::<u64>() > 2 * BATCH_BYTES {
             self.server.patience = LONG_REPLY_TIMEOUT;
         }
         self.server.send_restores(&pack_restores(keys.iter().copied())).await?;
@@ -168,11 +207,8 @@ impl Owner {
         self.server.send(&pipeline).await?;
 
         let mut outcomes = Vec::with_capacity(keys.len());
-        for (key, needs_asking) in keys {
+        for (_, needs_asking) in keys {
             outcomes.push(match self.read_reply("EXISTS", *needs_asking).await? {
-                Ok(Reply::Int(0)) if key.value.len() as u64 > self.longest_value => Outcome::Rejected(
-                    format!("it is larger than proto-max-bulk-len of {}", self.server.target),
-                ),
                 Ok(Reply::Int(0)) => Outcome::Restored,
                 Ok(Reply::Int(1)) => Outcome::Existing,
                 Ok(_) => return Err(self.server.reject_reply("EXISTS")),
@@ -202,7 +238,7 @@ impl Owner {
 
         let reason = format!("{} refuses {command}: {code} {text}", self.server.target);
         Ok(Err(match &*code {
-            // A client has written the key since EXISTS.
+            // A client has written the key since the server was read.
             "BUSYKEY" => Outcome::Existing,
             code if PASSING_ERRORS.contains(&code) => Outcome::Postponed(reason),
             "ERR" if text.contains("payload version") => Outcome::Failed(format!(

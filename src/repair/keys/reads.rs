@@ -10,31 +10,43 @@ use rce_cluster::model::info::Info;
 use rce_cluster::model::reply::Reply;
 use rce_cluster::model::server_version::Feature;
 use rce_cluster::model::slots::{SlotSet, compute_slot};
-use rce_diagnosis::operations::reply_room::ReplyRoom;
 
 /// The place of the key in a command for [`call_for_keys`].
 pub(crate) const KEY: &str = "KEY";
 
+/// Commands that are sent for each key.
+pub(crate) type KeyCommands = &'static [&'static [&'static str]];
+
 /// The largest value that is read, whatever the server reports.
 const MAX_VALUE_BYTES: u64 = 8 << 30;
 
-/// Sends one SCAN. Returns the next cursor, which is `None` at the end, and the names of the keys.
-pub(crate) async fn scan_names(
-    server: &mut Connection,
-    cursor: u64,
-    room: ReplyRoom,
-) -> Result<(Option<u64>, Vec<Vec<u8>>)> {
-    // The count depends on the size of a batch, because the names and the replies about their sizes take memory, too.
-    let count = (room.choose_batch_bytes() / 512).to_string();
-    let reply = server.call(&["SCAN", &cursor.to_string(), "COUNT", &count]).await?;
-    let Some([next, Reply::Array(names)]) = reply.array() else {
-        return Err(server.reject_reply("SCAN"));
-    };
+/// The reply to one SCAN.
+pub(crate) struct ScanPage {
+    /// The next cursor; `None` at the end.
+    pub(crate) next: Option<u64>,
+    pub(crate) names: Vec<Vec<u8>>,
+}
 
-    let next: u64 =
-        next.text().and_then(|text| text.parse().ok()).ok_or_else(|| server.reject_reply("SCAN"))?;
-    let names = names.iter().filter_map(Reply::bytes).map(<[u8]>::to_vec).collect();
-    Ok(((next != 0).then_some(next), names))
+impl ScanPage {
+    pub(crate) fn write_command(cursor: u64, count: usize) -> [String; 4] {
+        ["SCAN".to_owned(), cursor.to_string(), "COUNT".to_owned(), count.to_string()]
+    }
+
+    pub(crate) fn parse(server: &Connection, reply: &Reply) -> Result<Self> {
+        let Some([next, Reply::Array(names)]) = reply.array() else {
+            return Err(server.reject_reply("SCAN"));
+        };
+
+        let next: u64 =
+            next.text().and_then(|text| text.parse().ok()).ok_or_else(|| server.reject_reply("SCAN"))?;
+        let names = names.iter().filter_map(Reply::bytes).map(<[u8]>::to_vec).collect();
+        Ok(Self { next: (next != 0).then_some(next), names })
+    }
+
+    pub(crate) async fn read(server: &mut Connection, cursor: u64, count: usize) -> Result<Self> {
+        let reply = server.call(&Self::write_command(cursor, count)).await?;
+        Self::parse(server, &reply)
+    }
 }
 
 /// Reads the values and expiry times of these keys in the selected database, and skips the keys that no longer exist. `importing` are
@@ -45,23 +57,26 @@ pub(crate) async fn read_keys(
     names: &[&[u8]],
     importing: &SlotSet,
 ) -> Result<Vec<SavedKey>> {
-    let (command, start) = choose_expiry_command(server, info).await?;
-    let replies = call_for_keys(server, &[&["DUMP", KEY], &[command, KEY]], names, importing).await?;
+    let (commands, start) = choose_reading_commands(server, info).await?;
+    let replies = call_for_keys(server, commands, names, importing).await?;
     collect_keys(server, names, replies, start)
 }
 
-/// The command that reads the expiry of a key, and the milliseconds to add to its reply.
-async fn choose_expiry_command(server: &mut Connection, info: &Info) -> Result<(&'static str, u64)> {
+/// The commands that read the value and the expiry of a key, and the milliseconds to add to that expiry.
+pub(super) async fn choose_reading_commands(
+    server: &mut Connection,
+    info: &Info,
+) -> Result<(KeyCommands, u64)> {
     // Without PEXPIRETIME, the expiry is the server's time plus PTTL. The time is read before PTTL, so a restored key may expire
     // slightly early, but never late.
     match Feature::ExpiryTimes.is_in(info) {
-        Some(false) => Ok(("PTTL", read_milliseconds(server).await?)),
-        _ => Ok(("PEXPIRETIME", 0)),
+        Some(false) => Ok((&[&["DUMP", KEY], &["PTTL", KEY]], read_milliseconds(server).await?)),
+        _ => Ok((&[&["DUMP", KEY], &["PEXPIRETIME", KEY]], 0)),
     }
 }
 
 /// Pairs each name with its two replies: the value, and the expiry in milliseconds after `start`.
-fn collect_keys(
+pub(super) fn collect_keys(
     server: &Connection,
     names: &[&[u8]],
     replies: Vec<Reply>,
@@ -98,41 +113,61 @@ pub(crate) fn expect_size(server: &mut Connection, size: u64) {
 /// Sends each of the commands for each key in one pipeline, and returns the replies. The reply for a key that has migrated is nil.
 pub(crate) async fn call_for_keys(
     server: &mut Connection,
-    commands: &[&[&str]],
+    commands: KeyCommands,
     names: &[&[u8]],
     importing: &SlotSet,
 ) -> Result<Vec<Reply>> {
     let mut pipeline = Pipeline::default();
-    let mut words = Vec::new();
-    let mut sent = Vec::new();
-    let imports = !importing.is_empty();
-
-    for name in names {
-        for command in commands {
-            if imports && importing.contains(compute_slot(name)) {
-                pipeline.push(&["ASKING"]);
-                sent.push(None);
-            }
-            words.clear();
-            words.extend(command.iter().map(|word| if *word == KEY { *name } else { word.as_bytes() }));
-            pipeline.push(&words);
-            sent.push(Some(command));
-        }
-    }
+    let calls = KeyCalls::push(&mut pipeline, commands, names, importing);
     server.send(&pipeline).await?;
+    calls.read(server).await?
+}
 
-    let mut replies = Vec::with_capacity(sent.len());
-    let mut failure = None;
-    for command in sent {
-        match (server.read_value().await?, command) {
-            (Reply::Error { code, .. }, Some(_)) if code == "ASK" => replies.push(Reply::Nil),
-            (error @ Reply::Error { .. }, _) if failure.is_none() => {
-                let name = command.map_or("ASKING".to_owned(), |words| name_command(words));
-                failure = server.check(&name, error).err();
+/// The commands for keys in a pipeline, in their order. `None` stands for `ASKING`.
+pub(super) struct KeyCalls(Vec<Option<&'static [&'static str]>>);
+
+impl KeyCalls {
+    pub(super) fn push(
+        pipeline: &mut Pipeline,
+        commands: KeyCommands,
+        names: &[&[u8]],
+        importing: &SlotSet,
+    ) -> Self {
+        let mut words = Vec::new();
+        let mut sent = Vec::new();
+        let imports = !importing.is_empty();
+
+        for name in names {
+            let needs_asking = imports && importing.contains(compute_slot(name));
+            for command in commands {
+                if needs_asking {
+                    pipeline.push(&["ASKING"]);
+                    sent.push(None);
+                }
+                words.clear();
+                words.extend(command.iter().map(|word| if *word == KEY { *name } else { word.as_bytes() }));
+                pipeline.push(&words);
+                sent.push(Some(*command));
             }
-            (reply, Some(_)) => replies.push(reply),
-            (_, None) => {}
         }
+        Self(sent)
     }
-    failure.map_or(Ok(replies), Err)
+
+    /// Reads all replies. The inner error is the first error reply, after which the connection can still be used.
+    pub(super) async fn read(self, server: &mut Connection) -> Result<Result<Vec<Reply>>> {
+        let mut replies = Vec::with_capacity(self.0.len());
+        let mut failure = None;
+        for command in self.0 {
+            match (server.read_value().await?, command) {
+                (Reply::Error { code, .. }, Some(_)) if code == "ASK" => replies.push(Reply::Nil),
+                (error @ Reply::Error { .. }, _) if failure.is_none() => {
+                    let name = command.map_or("ASKING".to_owned(), name_command);
+                    failure = server.check(&name, error).err();
+                }
+                (reply, Some(_)) => replies.push(reply),
+                (_, None) => {}
+            }
+        }
+        Ok(failure.map_or(Ok(replies), Err))
+    }
 }

@@ -3,7 +3,7 @@
 mod receipts;
 mod tally;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -17,6 +17,7 @@ use crate::key_file::batch::{Batch, SavedKey};
 use crate::session::{PAUSE, Session};
 use crate::terminal::Progress;
 use rce_cluster::model::address::Target;
+use rce_cluster::model::formats::format_keys;
 use rce_cluster::model::reply::Reply;
 use rce_cluster::model::slots::compute_slot;
 use rce_diagnosis::operations::huge_keys::{KeySize, choose_node_timeout};
@@ -27,6 +28,9 @@ pub(crate) use tally::Tally;
 
 /// The default of `proto-max-bulk-len`.
 const LONGEST_VALUE: u64 = 512 << 20;
+
+/// The most keys that the source of a migrating slot may have. One command lists them all, and blocks that source meanwhile.
+const MAX_UNMOVED_KEYS: u64 = 100_000;
 
 /// Restores keys to a cluster. It follows slot migrations, and waits for slots that are not served at the moment.
 pub(crate) struct Restorer {
@@ -39,13 +43,15 @@ pub(crate) struct Restorer {
     question: Mutex<()>,
     receipts: Receipts,
     progress: Progress,
+    /// The number of all keys; 0 if it is unknown.
+    total: u64,
     pub(crate) tally: Tally,
 }
 
 impl Restorer {
     /// Creates a restorer with the slot owners of the newest poll. If primaries refuse all keys only because another shard is down, it
-    /// turns off their `cluster-require-full-coverage` until the run ends.
-    pub(crate) async fn start(session: &mut Session) -> Result<Self> {
+    /// turns off their `cluster-require-full-coverage` until the run ends. `total` is the number of all keys, or 0 if that is unknown.
+    pub(crate) async fn start(session: &mut Session, total: u64) -> Result<Self> {
         if session.view.coverage.count_uncovered() > 0
             || !list_owners_awaiting_coverage(&session.view).is_empty()
         {
@@ -63,6 +69,7 @@ impl Restorer {
             question: Default::default(),
             receipts: Receipts::default(),
             progress: Progress::new(session.terminal),
+            total,
             tally: Tally::default(),
         })
     }
@@ -75,8 +82,8 @@ impl Restorer {
         batch: &'a Batch,
     ) -> Result<Vec<&'a SavedKey>> {
         // SCAN can list a key twice.
-        let mut keys =
-            batch.keys.iter().sorted_by_key(|key| &key.name).dedup_by(|a, b| a.name == b.name).collect_vec();
+        let mut names = HashSet::with_capacity(batch.keys.len());
+        let mut keys = batch.keys.iter().filter(|key| names.insert(&key.name)).collect_vec();
         self.tally.existing += (batch.keys.len() - keys.len()) as u64;
 
         let end = Instant::now() + session.topology_wait();
@@ -93,7 +100,7 @@ impl Restorer {
                 return Err(RepairError::Failed(format!("Keys cannot be restored now: {obstacle}.")));
             }
 
-            self.progress.report(|| format!("Waiting: {obstacle}."));
+            self.progress.wait_until(end, || format!("Waiting: {obstacle}"));
             tokio::time::sleep(PAUSE).await;
             self.routes = Routes::from_view(&*session.look().await);
             self.owners.clear();
@@ -107,7 +114,9 @@ impl Restorer {
         for code in &batch.libraries {
             self.restore_library(session, code).await?;
         }
-        self.progress.report(|| format!("So far: {}", self.tally));
+        self.progress.advance(self.tally.count(), self.total, || {
+            format!("So far: {} restored", format_keys(self.tally.restored))
+        });
         Ok(existing)
     }
 
@@ -203,6 +212,13 @@ impl Restorer {
         let mut owner = connect(session, target, self.owners.remove(target)).await?;
         owner.server.select(database).await?;
         let count = owner.server.call_for_count(&["CLUSTER", "COUNTKEYSINSLOT", &slot.to_string()]).await?;
+        if count > MAX_UNMOVED_KEYS {
+            return Err(RepairError::Failed(format!(
+                "Slot {slot} is migrating, and {target} still has {} in it. A restore works with at most {}. Finish the migration first.",
+                format_keys(count),
+                format_keys(MAX_UNMOVED_KEYS)
+            )));
+        }
         let reply = owner
             .server
             .call(&["CLUSTER", "GETKEYSINSLOT", &slot.to_string(), &count.max(1).to_string()])

@@ -1,10 +1,13 @@
 //! Reads the keys of a server with SCAN and DUMP, so that the replies in flight fit into its free memory.
 
+mod round_trip;
+
 use std::collections::VecDeque;
+use std::mem::take;
 use std::sync::Arc;
 
-use super::reads::{expect_size, read_keys, scan_names};
-use super::sizes::{classify_key, count_within, measure_keys};
+use super::reads::expect_size;
+use super::sizes::{classify_key, count_within};
 use crate::connection::{Connection, LONG_REPLY_TIMEOUT};
 use crate::error::Result;
 use crate::key_file::batch::{Batch, HugeKey, quote_key};
@@ -14,11 +17,13 @@ use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::formats::format_bytes;
 use rce_cluster::model::info::Info;
 use rce_cluster::model::server_version::Feature;
-use rce_cluster::model::slots::{SlotSet, compute_slot};
+use rce_cluster::model::slots::SlotSet;
 use rce_cluster::shard::MemoryUse;
 use rce_diagnosis::operations::huge_keys::{HUGE_BYTES, find_pause};
 use rce_diagnosis::operations::key_access::list_databases;
 use rce_diagnosis::operations::reply_room::ReplyRoom;
+use rce_diagnosis::operations::server_state::count_keys;
+use round_trip::Scan;
 
 /// The name of a key, and its bytes of memory.
 type Listed = (Vec<u8>, u64);
@@ -35,9 +40,8 @@ pub(crate) struct KeyScanner {
     info: Info,
     /// The databases that are not finished, the current one first.
     databases: VecDeque<u32>,
-    /// `None` if SCAN has reached the end of the current database.
-    cursor: Option<u64>,
-    /// The keys that SCAN has listed and that were not read yet.
+    scan: Scan,
+    /// The keys that were measured, and not read yet.
     listed: VecDeque<Listed>,
     room: ReplyRoom,
     /// Whether the server replies to MEMORY USAGE.
@@ -70,7 +74,7 @@ impl KeyScanner {
             view: Arc::clone(&session.view),
             info: info.clone(),
             databases: list_databases(info).into(),
-            cursor: Some(0),
+            scan: Scan::default(),
             listed: VecDeque::new(),
             room,
             has_sizes: true,
@@ -123,32 +127,34 @@ impl KeyScanner {
 
     /// Reads the next batch of keys, which may be empty. Returns `None` after the last database.
     pub(crate) async fn read_batch(&mut self) -> Result<Option<Batch>> {
-        if self.listed.is_empty() && self.cursor.is_none() {
+        if self.listed.is_empty() && self.scan.has_ended() {
             self.databases.pop_front();
-            self.cursor = Some(0);
+            self.scan = Scan::default();
         }
         let Some(&database) = self.databases.front() else { return Ok(None) };
         self.server.select(database).await?;
-        if self.listed.is_empty()
-            && let Some(cursor) = self.cursor
-        {
-            self.update_room().await?;
-            let (next, keys) = self.scan(cursor).await?;
-            self.cursor = next;
-            self.listed.extend(keys);
-        }
 
         let batch_bytes = self.room.choose_batch_bytes();
         let count = count_within(self.listed.iter().map(|(_, bytes)| *bytes), batch_bytes);
         let usual_patience = self.server.patience;
-        if let Some(key) = self.listed.front().filter(|(_, bytes)| *bytes > batch_bytes).cloned() {
-            self.prepare_large_key(&key).await?;
+        let large_key = self.listed.front().filter(|(_, bytes)| *bytes > batch_bytes).cloned();
+        if let Some(key) = &large_key {
+            self.prepare_large_key(key).await?;
         }
+        let waiting_bytes: u64 = self.listed.iter().skip(count).map(|(_, bytes)| bytes).sum();
+        let needs_more_keys = large_key.is_none() && waiting_bytes < batch_bytes;
 
-        let names = Vec::from_iter(self.listed.iter().take(count).map(|(name, _)| &name[..]));
-        let keys = read_keys(&mut self.server, &self.info, &names, &self.importing).await?;
+        let listed = take(&mut self.listed);
+        let mut scan = take(&mut self.scan);
+        let names = Vec::from_iter(listed.iter().take(count).map(|(name, _)| &name[..]));
+        let result = self.make_round_trip(&names, needs_more_keys.then_some(&mut scan)).await;
+        self.listed = listed;
+        self.scan = scan;
+
+        let (keys, measured) = result?;
         self.server.patience = usual_patience;
         self.listed.drain(..count);
+        self.listed.extend(measured);
         Ok(Some(Batch { database, keys, libraries: Vec::new() }))
     }
 
@@ -191,40 +197,13 @@ impl KeyScanner {
         self.server.select(database).await?;
         let mut progress = Progress::new(self.terminal);
         let mut large = Vec::new();
-        let mut next = Some(0);
-        while let Some(cursor) = next
-            && self.has_sizes
-        {
-            let (later, keys) = self.scan(cursor).await?;
+        let mut scan = Scan::default();
+        while !scan.has_ended() && self.has_sizes {
+            let (_, keys) = self.make_round_trip(&[], Some(&mut scan)).await?;
             large.extend(keys.into_iter().filter(|(_, bytes)| *bytes > limit));
-            next = later;
-            progress.report(|| format!("Measuring the keys of {}.", self.server.target));
+            let describe = || format!("Measuring the keys of {}", self.server.target);
+            progress.advance(scan.measured_keys, count_keys(&self.info), describe);
         }
         Ok(large)
-    }
-
-    /// Sends one SCAN. Returns the next cursor, which is `None` at the end, and the wanted keys.
-    async fn scan(&mut self, cursor: u64) -> Result<(Option<u64>, Vec<Listed>)> {
-        let (next, mut names) = scan_names(&mut self.server, cursor, self.room).await?;
-        names.retain(|name| !self.reads_only_importing || self.importing.contains(compute_slot(name)));
-        let sizes = self.measure(&Vec::from_iter(names.iter().map(Vec::as_slice))).await?;
-        Ok((next, names.into_iter().zip(sizes).collect()))
-    }
-
-    /// Returns the memory of each key. If the server refuses `MEMORY USAGE`, each key counts as a whole batch on a server with a
-    /// `maxmemory`, and else as a tenth of one.
-    async fn measure(&mut self, names: &[&[u8]]) -> Result<Vec<u64>> {
-        if self.has_sizes {
-            match measure_keys(&mut self.server, names, &self.importing).await {
-                Err(error) if error.is_unavailable() => self.has_sizes = false,
-                sizes => return sizes,
-            }
-            if self.room.limit_key().is_some() {
-                self.accept_excess("Without MEMORY USAGE, the sizes of the keys are unknown")?;
-            }
-        }
-
-        let keys_per_batch = if self.room.has_limit() { 1 } else { 10 };
-        Ok(vec![self.room.choose_batch_bytes() / keys_per_batch; names.len()])
     }
 }

@@ -2,14 +2,16 @@
 
 use itertools::Itertools;
 
-use super::reads::{KEY, call_for_keys};
+use super::reads::{KEY, KeyCommands, call_for_keys};
 use crate::connection::Connection;
 use crate::error::Result;
+use rce_cluster::model::reply::Reply;
 use rce_cluster::model::slots::SlotSet;
 use rce_diagnosis::operations::huge_keys::{HUGE_BYTES, KeySize};
 
-/// The first measurement looks at this many elements of each key, so that a pipeline of large keys does not block the server.
-const SAMPLES: &str = "1024";
+/// The first measurement looks at a limited number of elements of each key, so that a pipeline of large keys does not block the server.
+pub(super) const ESTIMATE: KeyCommands = &[&["MEMORY", "USAGE", KEY, "SAMPLES", "1024"]];
+const MEASURE: KeyCommands = &[&["MEMORY", "USAGE", KEY, "SAMPLES", "0"]];
 
 /// A key with more elements than that has at least this many bytes. Such a key is measured again, with all its elements.
 const SAMPLED_BYTES: u64 = 8 << 10;
@@ -23,7 +25,18 @@ pub(crate) async fn measure_keys(
     names: &[&[u8]],
     importing: &SlotSet,
 ) -> Result<Vec<u64>> {
-    let mut sizes = read_usage(server, names, importing, SAMPLES).await?;
+    let estimates = call_for_keys(server, ESTIMATE, names, importing).await?;
+    correct_estimates(server, names, &estimates, importing).await
+}
+
+/// Returns the bytes of memory of each key, from the replies to [`ESTIMATE`].
+pub(super) async fn correct_estimates(
+    server: &mut Connection,
+    names: &[&[u8]],
+    estimates: &[Reply],
+    importing: &SlotSet,
+) -> Result<Vec<u64>> {
+    let mut sizes = estimates.iter().map(to_bytes).collect_vec();
     let sampled =
         sizes.iter().positions(|size| (SAMPLED_BYTES..UNMEASURABLE_BYTES).contains(size)).collect_vec();
 
@@ -31,8 +44,9 @@ pub(crate) async fn measure_keys(
     while !rest.is_empty() {
         let (group, later) = rest.split_at(count_within(rest.iter().map(|index| sizes[*index]), HUGE_BYTES));
         let group_names = group.iter().map(|index| names[*index]).collect_vec();
-        for (index, size) in group.iter().zip(read_usage(server, &group_names, importing, "0").await?) {
-            sizes[*index] = size;
+        for (index, size) in group.iter().zip(call_for_keys(server, MEASURE, &group_names, importing).await?)
+        {
+            sizes[*index] = to_bytes(&size);
         }
         rest = later;
     }
@@ -73,13 +87,6 @@ pub(crate) async fn classify_key(
     }
 }
 
-async fn read_usage(
-    server: &mut Connection,
-    names: &[&[u8]],
-    importing: &SlotSet,
-    samples: &str,
-) -> Result<Vec<u64>> {
-    let replies =
-        call_for_keys(server, &[&["MEMORY", "USAGE", KEY, "SAMPLES", samples]], names, importing).await?;
-    Ok(replies.iter().map(|size| size.unsigned().unwrap_or(0)).collect())
+fn to_bytes(usage: &Reply) -> u64 {
+    usage.unsigned().unwrap_or(0)
 }

@@ -62,7 +62,7 @@ pub(crate) async fn wait_for_all(
             return Ok(group);
         }
 
-        progress.report(|| format!("Waiting for {} to return.", join_first(&absent, 5)));
+        progress.wait_until(end, || format!("Waiting for {} to return", join_first(&absent, 5)));
         sleep(PAUSE).await;
         session.look().await;
     }

@@ -8,6 +8,7 @@ use itertools::Itertools;
 use super::Session;
 use crate::connection::Connection;
 use crate::error::{RepairError, Result};
+use crate::terminal::Progress;
 use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_view::Member;
 use rce_cluster::model::shell_quote::quote_for_shell;
@@ -19,6 +20,9 @@ use rce_diagnosis::operations::key_access::{find_arriving_slots, find_importing_
 const UNDO_REPEATS: u32 = 15;
 /// The pause before each repetition.
 const UNDO_PAUSE: Duration = Duration::from_millis(200);
+
+/// The commands in one pipeline. Valkey lets its replicas confirm the removal of each mark, so thousands take long.
+const UNDONE_AT_ONCE: usize = 128;
 
 /// What a run has to undo or to name when it ends.
 #[derive(Default)]
@@ -125,12 +129,29 @@ impl Session {
     async fn send_until_accepted(&self, target: &Target, commands: &[&Vec<String>]) -> Result<()> {
         let mut server = self.connect(target).await?;
         for _ in 0..UNDO_REPEATS {
-            match server.call_all(commands).await {
+            match self.send_in_parts(&mut server, commands).await {
                 Err(RepairError::ErrorReply { .. }) => tokio::time::sleep(UNDO_PAUSE).await,
-                result => return result.map(drop),
+                result => return result,
             }
         }
-        server.call_all(commands).await.map(drop)
+        self.send_in_parts(&mut server, commands).await
+    }
+
+    /// Sends all commands, also after an error reply, and shows the progress.
+    async fn send_in_parts(&self, server: &mut Connection, commands: &[&Vec<String>]) -> Result<()> {
+        let mut progress = Progress::new(self.terminal);
+        let mut result = Ok(());
+        let mut sent = 0;
+        for part in commands.chunks(UNDONE_AT_ONCE) {
+            match server.call_all(part).await {
+                Err(error @ RepairError::NoReply { .. }) => return Err(error),
+                replies => result = result.and(replies.map(drop)),
+            }
+            sent += part.len() as u64;
+            let describe = || format!("Undoing the temporary changes on {}", server.target);
+            progress.advance(sent, commands.len() as u64, describe);
+        }
+        result
     }
 
     /// Records whether a server has a hold that must be named if the run fails.

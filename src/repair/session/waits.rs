@@ -62,7 +62,7 @@ impl Session {
                 return Err(RepairError::Unreachable(join_first(errors, 3) + &advice));
             }
 
-            progress.report(|| "Waiting for a node to reply.".to_owned());
+            progress.wait_until(end, || "Waiting for a node to reply".to_owned());
             sleep(PAUSE).await;
         }
     }
@@ -92,7 +92,7 @@ impl Session {
             if found.is_some() || Instant::now() >= end {
                 return found;
             }
-            progress.report(|| format!("Waiting for {what}."));
+            progress.wait_until(end, || format!("Waiting for {what}"));
             sleep(pause).await;
         }
     }
@@ -216,10 +216,13 @@ impl LoadingWait {
             self.end = Instant::now() + NODE_WAIT;
             self.loaded_bytes = loaded_bytes;
         }
-        self.progress.report(|| match loaded_bytes {
-            Some(bytes) => format!("{name} has loaded {}.", format_bytes(bytes)),
-            None => format!("Waiting for {name} to reply."),
-        });
+        match loaded_bytes {
+            Some(bytes) => {
+                let total = info.and_then(|info| info.unsigned("loading_total_bytes")).unwrap_or(0);
+                self.progress.advance(bytes, total, || format!("{name} has loaded {}", format_bytes(bytes)));
+            }
+            None => self.progress.wait_until(self.end, || format!("Waiting for {name} to reply")),
+        }
         sleep(PAUSE).await;
         Instant::now() < self.end
     }

@@ -11,6 +11,7 @@ use super::moving_keys::MovingKeys;
 use super::plans::{Attempts, CHANGED, REPEAT, agree, carry_out, run_plan, send};
 use crate::connection::LONG_REPLY_TIMEOUT;
 use crate::error::{RepairError, Result};
+use crate::keys::foreign_keys::count_keys_in;
 use crate::keys::reads::read_keys;
 use crate::replicas::Replicas;
 use crate::session::{NODE_WAIT, PAUSE, Session};
@@ -96,7 +97,7 @@ async fn send_marks(session: &mut Session, commands: &[NodeCommand]) -> Result<(
             result => return result,
         }
 
-        progress.report(|| "Waiting for the replicas to confirm the open slots.".to_owned());
+        progress.wait_until(end, || "Waiting for the replicas to confirm the open slots".to_owned());
         sleep(PAUSE).await;
     }
 }
@@ -155,6 +156,7 @@ async fn move_slots(
     // This check comes before the first `MIGRATE`, so that a lagging replica stops the run before any key is deleted.
     replicas.require_copies(session).await?;
 
+    let total = count_keys_in(&mut migration.owner, &migration.info, slots).await?;
     let mut moved = 0;
     let mut progress = Progress::new(session.terminal);
     for slot in slots.iter() {
@@ -177,7 +179,7 @@ async fn move_slots(
                     move_batch(session, &mut migration, &mut replicas, batch, replaces).await?;
                     rest = &rest[batch.len()..];
                     moved += batch.len();
-                    progress.report(|| format!("Moved {}.", format_keys(moved as u64)));
+                    progress.advance(moved as u64, total, || format!("Moved {}", format_keys(moved as u64)));
                 }
             }
 

@@ -15,12 +15,15 @@ use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::info::Info;
 use rce_cluster::model::reply::Reply;
 use rce_cluster::model::slots::SlotSet;
-use rce_diagnosis::operations::reply_room::{BATCH_BYTES, ReplyRoom};
+use rce_diagnosis::operations::reply_room::ReplyRoom;
 use rce_diagnosis::operations::topology::close_slots::compute_migrate_timeout;
 use rce_diagnosis::operations::topology::plan::NodeCommand;
 
 /// The most keys in one `MIGRATE`.
 pub(super) const BATCH_KEYS: usize = 100;
+
+/// The most bytes of keys in one `MIGRATE`, during which the clients of both nodes wait.
+const MIGRATED_BYTES: u64 = 1 << 20;
 
 /// The most names of keys that are listed at once, so that the memory does not grow with a slot.
 pub(super) const LISTED_KEYS: u64 = 50_000;
@@ -122,7 +125,7 @@ impl Migration {
         doubles: &BTreeSet<Key>,
     ) -> &'a [(Key, u64)] {
         let replaces = keys.first().is_some_and(|(key, _)| doubles.contains(key));
-        let limit = ReplyRoom::from_info(&self.info).choose_batch_bytes();
+        let limit = ReplyRoom::from_info(&self.info).choose_batch_bytes().min(MIGRATED_BYTES);
         let mut bytes = 0;
         let fitting = keys.iter().take(BATCH_KEYS).take_while(|(key, size)| {
             bytes += size;
@@ -144,7 +147,7 @@ impl Migration {
     /// Raises the timeout of the owner's connection if the first key is large. Returns the previous timeout, which the caller restores.
     fn allow_time(&mut self, keys: &[(Key, u64)]) -> Duration {
         let usual = self.owner.patience;
-        if keys.first().is_some_and(|(_, size)| *size > BATCH_BYTES) {
+        if keys.first().is_some_and(|(_, size)| *size > MIGRATED_BYTES) {
             self.owner.patience = LONG_REPLY_TIMEOUT;
         }
         usual

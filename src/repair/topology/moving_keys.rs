@@ -3,7 +3,7 @@
 use super::migrate::{Key, LISTED_KEYS, Migration, count_keys};
 use crate::error::Result;
 use crate::key_file::batch::quote_key;
-use crate::keys::reads::scan_names;
+use crate::keys::reads::ScanPage;
 use crate::keys::sizes::classify_key;
 use crate::session::Session;
 use crate::terminal::Progress;
@@ -67,14 +67,15 @@ impl MovingKeys {
         let mut measured = 0;
         let mut next = Some(0);
         while let Some(cursor) = next {
-            let (later, mut names) = scan_names(&mut migration.owner, cursor, room).await?;
+            let ScanPage { next: later, mut names } =
+                ScanPage::read(&mut migration.owner, cursor, room.choose_scanned_keys(None)).await?;
             next = later;
             names.retain(|name| slots.contains(compute_slot(name)));
             measured += names.len() as u64;
 
             let keys = migration.add_sizes(names).await?;
             self.add_keys(session, migration, keys).await?;
-            progress.report(|| format!("Measured {measured} of {}.", format_keys(self.count)));
+            progress.advance(measured, self.count, || format!("Measuring {}", format_keys(self.count)));
         }
         Ok(())
     }

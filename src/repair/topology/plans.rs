@@ -204,8 +204,7 @@ pub(super) async fn carry_out<T: PartialEq>(
             return Err(RepairError::Failed(obstacle.unwrap_or(reason)));
         }
 
-        let left = attempts.limit.saturating_sub(start.elapsed()).as_secs_f64().ceil();
-        progress.report(|| format!("Waiting for the result, up to {}.", format_seconds(left)));
+        progress.wait_until(start + attempts.limit, || "Waiting for the result".to_owned());
         sleep(PAUSE).await;
         session.look().await;
     }

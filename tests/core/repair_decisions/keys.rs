@@ -126,7 +126,17 @@ fn full_node_gets_small_batches() {
         ReplyRoom::from_info(&Info::parse(&format!("used_memory:1000000\r\nmaxmemory:{limit}\r\n")))
             .choose_batch_bytes()
     };
-    assert_eq!([0, 1, 1_000_000_000].map(bytes), [1 << 20, 32 << 10, 1 << 20]);
+    assert_eq!([0, 1, 1_000_000_000].map(bytes), [4 << 20, 32 << 10, 4 << 20]);
+}
+
+#[test]
+fn only_a_cache_that_evicts_anyway_gets_larger_batches_while_it_is_full() {
+    let limits = |evicted: u64| {
+        let info = format!("used_memory:1000000\r\nmaxmemory:1000000\r\nevicted_keys:{evicted}\r\n");
+        let room = ReplyRoom::from_info(&Info::parse(&info));
+        (room.choose_batch_bytes(), room.choose_scanned_keys(None), room.choose_lookups())
+    };
+    assert_eq!([0, 1].map(limits), [(32 << 10, 64, 256), (128 << 10, 256, 1024)]);
 }
 
 #[test]

@@ -94,7 +94,7 @@ fn damaged_file_changes_nothing_that_is_not_reported() {
     operator.run(&format!("save {node} empty --yes")).expect(0, "has no keys");
     operator.run(&format!("restore empty {node} --yes")).expect(0, "0 keys restored");
 
-    write_keys(&cluster, node, "b", "", 10_000);
+    write_keys(&cluster, node, "b", "", 40_000);
     let output = operator.command(&format!("save {node} - --yes")).output().unwrap();
     assert!(output.status.success());
     let whole = output.stdout;
@@ -122,12 +122,12 @@ fn damaged_file_changes_nothing_that_is_not_reported() {
         operator.run_with_input(&format!("restore - {node} {flag}"), "input")
     };
     run_with_input(&whole[..last_command], "--dry-run").expect(4, "is cut off");
-    run_with_input(&whole, "--dry-run").expect(0, "is complete, and has 10,000 keys");
+    run_with_input(&whole, "--dry-run").expect(0, "is complete, and has 40,000 keys");
     assert_eq!(count_keys(&cluster, node), 0);
 
-    run_with_input(&whole[..last_command], "--yes").expect(4, "So far: 8,192 keys restored");
-    assert_eq!(count_keys(&cluster, node), 8192);
-    run_with_input(&whole, "--yes").expect(0, "1,808 keys restored");
+    run_with_input(&whole[..last_command], "--yes").expect(4, "So far: 32,768 keys restored");
+    assert_eq!(count_keys(&cluster, node), 32_768);
+    run_with_input(&whole, "--yes").expect(0, "7,232 keys restored");
 }
 
 #[test]

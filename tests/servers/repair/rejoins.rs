@@ -42,7 +42,7 @@ fn rejoin_brings_back_the_writes_of_the_old_primary() {
 
         let arguments = format!("rejoin {old} --primary {new} --yes");
         let mut waiting = operator.start(&arguments);
-        waiting.await_text("Waiting for");
+        waiting.await_text(", for up to ");
         waiting.interrupt("INT").expect(1, &format!("{new} still holds back its full syncs"));
 
         broken.bring_back();

@@ -15,6 +15,14 @@ fn start_source(keys: usize) -> Standalone {
     server
 }
 
+/// Begins to migrate the slot of these keys from the first primary to the second.
+fn open_slot(cluster: &Cluster) {
+    let (owner, target) = (cluster.primary(0), cluster.primary(1));
+    let slot = cluster.cli(owner, &["CLUSTER", "KEYSLOT", "b"]);
+    assert_eq!(cluster.cli(target, &["CLUSTER", "SETSLOT", &slot, "IMPORTING", &id(cluster, owner)]), "OK");
+    assert_eq!(cluster.cli(owner, &["CLUSTER", "SETSLOT", &slot, "MIGRATING", &id(cluster, target)]), "OK");
+}
+
 #[test]
 fn restore_waits_for_the_owner_and_can_be_interrupted() {
     skip_without_server!();
@@ -48,9 +56,7 @@ fn keys_of_an_open_slot_are_not_doubled_and_cause_no_errors() {
     let source = start_source(30);
     write_keys(&cluster, owner, "b", "", 10);
 
-    let slot = cluster.cli(owner, &["CLUSTER", "KEYSLOT", "b"]);
-    assert_eq!(cluster.cli(target, &["CLUSTER", "SETSLOT", &slot, "IMPORTING", &id(&cluster, owner)]), "OK");
-    assert_eq!(cluster.cli(owner, &["CLUSTER", "SETSLOT", &slot, "MIGRATING", &id(&cluster, target)]), "OK");
+    open_slot(&cluster);
     let (host, port) = target.split_once(':').unwrap();
     assert_eq!(cluster.cli(owner, &["MIGRATE", host, port, "{b}1", "0", "5000"]), "OK");
     let errors = list_errors(&cluster);
@@ -61,6 +67,22 @@ fn keys_of_an_open_slot_are_not_doubled_and_cause_no_errors() {
 
     assert_eq!([owner, target].map(|node| count_keys(&cluster, node)), [9, 21]);
     assert_eq!(list_errors(&cluster), errors);
+}
+
+#[test]
+fn open_slot_with_too_many_keys_is_not_listed() {
+    skip_without_server!();
+    let cluster = boot(Cluster::of(3, 0));
+    let owner = cluster.primary(0);
+    let source = start_source(1);
+    write_keys(&cluster, owner, "b", "other", 100_001);
+    open_slot(&cluster);
+
+    Operator::new()
+        .run(&format!("restore {} {owner} --yes", source.address))
+        .expect(1, "still has 100,001 keys in it");
+
+    assert!(!cluster.cli(owner, &["INFO", "commandstats"]).contains("getkeysinslot"));
 }
 
 #[test]
