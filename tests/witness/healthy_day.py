@@ -15,7 +15,7 @@ from day import judge, record, report
 from lab import UNSHARE
 
 HERE = Path(__file__).resolve().parent
-SERVERS = ["redis-7.0", "redis-8.6", "valkey-9"]
+SERVERS = ["redis-7.0", "redis-8.6", "redis-8.8", "valkey-9"]
 SHORTEST_MINUTES = 8
 EXIT_CODES = {"SILENT": 0, "NOISY": 1, "VOID": 3}
 
@@ -45,7 +45,7 @@ def run_days(args: argparse.Namespace) -> None:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("binary", metavar="BINARY", nargs="?")
-    parser.add_argument("--server", nargs="+", choices=SERVERS, default=SERVERS[1:], help="default: redis-8.6 valkey-9")
+    parser.add_argument("--server", nargs="+", choices=SERVERS, default=SERVERS[-2:], help="default: redis-8.8 valkey-9")
     parser.add_argument("--minutes", type=int, default=40, help="length of the day (40)")
     parser.add_argument("--out", type=Path, default=Path(sys.prefix).parent / "healthy-day", help="directory for the records")
     parser.add_argument("--read", action="store_true", help="judge the records in that directory instead of running a day")

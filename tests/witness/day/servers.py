@@ -13,7 +13,12 @@ from witness_run import numbers
 
 # The backlog is the default of Redis. It is too small for this load, so that advice about it is true.
 SETTINGS = {"maxmemory": "16mb", "maxmemory-policy": "allkeys-lru", "repl-backlog-size": "1mb", "cluster-node-timeout": "15000"}
-ACL_HEADINGS = {"redis-7.0": "Redis 7.0", "redis-8.6": "Redis 8.2 and later", "valkey-9": "Valkey 9"}
+ACL_HEADINGS = {
+    "redis-7.0": "Redis 7.0",
+    "redis-8.6": "Redis 8.2 and later",
+    "redis-8.8": "Redis 8.2 and later",
+    "valkey-9": "Valkey 9",
+}
 COUNTERS = ["evicted_keys", "keyspace_hits", "keyspace_misses", "master_repl_offset", "repl_backlog_size"]
 
 
