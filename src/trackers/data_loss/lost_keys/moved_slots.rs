@@ -122,8 +122,9 @@ impl MoveTracker {
 
         for mut moved in std::mem::take(&mut self.moves) {
             let age = view.polled_at.seconds_since(moved.loss.seen_at);
+            let kept = self.count_kept(&moved.loss, view);
             match self.count_arrived(&mut moved, view, &mut to_count) {
-                Some(arrived) if moved.is_loss(arrived, view, orphaned) => {
+                Some(arrived) if moved.is_loss(arrived, kept, view, orphaned) => {
                     let protected = moved.loss.keys_before.saturating_sub(moved.evictable);
                     let may_be_cache = !is_loss(protected, arrived);
                     self.losses.push(OpenLoss::new(MovedLoss {
@@ -329,6 +330,13 @@ impl MoveTracker {
         }
     }
 
+    /// The keys of the old owner at its last reply since the move; 0 if it has no slots left, or has not replied since.
+    fn count_kept(&self, loss: &MovedLoss, view: &ClusterView) -> u64 {
+        let Some(old) = view.member(loss.old_owner).filter(|old| old.owns_slots()) else { return 0 };
+        let last = self.holders.get(&old.id).filter(|holder| holder.replied_at >= loss.seen_at);
+        count_keys(old).or(last.map(|holder| holder.total)).unwrap_or(0)
+    }
+
     /// Returns an upper limit of the number of keys that have arrived at the new owners of the moved slots; `None` while that is not
     /// known. Adds the nodes that need a key count to `to_count`.
     fn count_arrived(
@@ -384,12 +392,17 @@ impl Move {
         sum(&self.latest).saturating_add(self.deleted)
     }
 
-    fn is_loss(&self, arrived: u64, view: &ClusterView, orphaned: &BTreeMap<NodeId, OrphanedKeys>) -> bool {
+    fn is_loss(
+        &self,
+        arrived: u64,
+        kept: u64,
+        view: &ClusterView,
+        orphaned: &BTreeMap<NodeId, OrphanedKeys>,
+    ) -> bool {
         let MovedLoss { keys_before, old_owner, .. } = self.loss;
         // A loss is real only if the old owner has lost about that many keys, or still has them as orphaned keys. Otherwise the key count
         // from before the move was outdated.
         let orphaned = orphaned.get(&old_owner).map_or(0, |orphaned| orphaned.keys);
-        let kept = view.member(old_owner).filter(|old| old.owns_slots()).and_then(count_keys).unwrap_or(0);
         let gone = self.before[&old_owner].saturating_sub(kept.saturating_sub(orphaned));
         is_loss(keys_before, arrived) && !is_most_lost(keys_before, gone) && !self.is_flushed(view)
     }

@@ -203,6 +203,18 @@ fn keys_that_arrived_and_were_deleted_are_no_loss_whatever_follows() {
     }
 }
 
+#[test]
+fn slot_that_was_emptied_before_its_move_is_no_loss_while_its_old_owner_restarts() {
+    let mut dataset = Dataset::new([0, 0, 0, 0, 2840, 160]);
+    for (change, index) in [(Change::Write, 5), (Change::Delete, 4), (Change::Move, 4), (Change::Restart, 5)]
+    {
+        dataset.apply(change, index);
+        dataset.poll();
+    }
+
+    assert!(dataset.settle().is_clear("data_lost"));
+}
+
 fn fail_first_primary(cluster: Cluster) -> Cluster {
     cluster.hang("m1").seen_by_all("m1", FailureFlag::Fail)
 }
