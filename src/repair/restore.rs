@@ -146,8 +146,9 @@ async fn verify_and_restore(session: &mut Session, path: &Path, arguments: &Rest
     }
 
     let Selection { restored: slots, doubtful } = select_slots(session, &contents, arguments).await?;
-    let count_missing =
-        async |session: &Session, slots: &SlotSet| count_missing_in_file(session, path, slots).await;
+    let count_missing = async |session: &Session, slots: &SlotSet| {
+        count_missing_in_file(session, path, |key| slots.contains(compute_slot(&key.name))).await
+    };
     let mut result = None;
     if !slots.is_empty() {
         if is_worth_counting(session, contents.keys) {

@@ -69,12 +69,51 @@ pub fn find_newer_copy<'a>(view: &'a ClusterView, holders: &[Target], id: NodeId
     others.into_iter().find(|other| is_better_copy(view, other, node))
 }
 
-/// The primary of a node, if it has received all writes of that node and shows no loss of keys. A restore of the node's keys could then
-/// only undo deletions, as for a primary that has returned with an old snapshot.
-pub fn find_primary_with_all_writes(view: &ClusterView, id: NodeId) -> Option<&Member> {
-    let node = view.member(id)?;
-    let primary = view.primary_of(node)?;
-    (primary.has_writes_of(node) && !primary.may_have_lost_keys_of(node)).then_some(primary)
+/// The most pings that a primary sends before it gives up a silent replica, with the default settings.
+const MAX_LOST_PINGS: u64 = 7;
+
+/// The least bytes by which a command that creates a key, such as `INCR`, is longer than the name and the `DUMP` of that key.
+const COMMAND_BYTES: u64 = 7;
+
+/// A node whose primary has all its writes, as far as the offsets tell.
+pub struct OutdatedCopy<'a> {
+    pub primary: &'a Member,
+    /// The bytes by which the node is ahead, if they have the size of several pings. They could also be a short write.
+    pub ping_bytes: Option<u64>,
+}
+
+impl<'a> OutdatedCopy<'a> {
+    /// Returns `None` if the node is ahead by more than pings, or if its primary shows a loss of keys.
+    pub fn find(view: &'a ClusterView, id: NodeId) -> Option<Self> {
+        let node = view.member(id)?;
+        let primary = view.primary_of(node).filter(|primary| !primary.may_have_lost_keys_of(node))?;
+        if primary.has_writes_of(node) {
+            return Some(Self { primary, ping_bytes: None });
+        }
+
+        let lead = primary.measure_lead_of(node)?;
+        let is_pings = lead.is_multiple_of(PING_BYTES) && lead / PING_BYTES <= MAX_LOST_PINGS;
+        is_pings.then_some(Self { primary, ping_bytes: Some(lead) })
+    }
+
+    /// Whether a write among the pings can have created a key whose name and `DUMP` have this size. A failover takes longer than the time
+    /// between two pings, so a lead of three has at least one real ping.
+    pub fn may_hide(&self, key_bytes: u64) -> bool {
+        let room = self.ping_bytes.map_or(0, |lead| (lead - PING_BYTES).max(2 * PING_BYTES));
+        key_bytes + COMMAND_BYTES <= room
+    }
+
+    /// Writes the sentences that state why a restore would add nothing. Call it only if the cluster lacks no key that a write may hide.
+    pub fn describe(&self) -> String {
+        let primary = self.primary;
+        match self.ping_bytes {
+            None => format!("{primary} has received all writes of that node."),
+            Some(lead) => format!(
+                "That node is ahead of {primary} by {lead} B, which is the size of {} pings. Each key that the cluster lacks is too large for a write among them.",
+                lead / PING_BYTES
+            ),
+        }
+    }
 }
 
 /// Writes the sentences that limit the writes which only a waiting node has; `None` unless it is ahead of its primary.

@@ -9,6 +9,7 @@ use futures_util::future::join_all;
 
 use super::reads::{KEY, ScanPage, call_for_keys};
 use crate::connection::Connection;
+use crate::key_file::batch::SavedKey;
 use crate::key_file::file_reader::KeyReader;
 use crate::session::Session;
 use crate::terminal::Progress;
@@ -30,8 +31,12 @@ pub(crate) fn describe_missing(missing: Option<u64>, keys: u64) -> String {
     format!("The cluster lacks {missing} of the {}", format_keys(keys))
 }
 
-/// Counts the keys of a file of `save` that the cluster lacks. Only keys in `slots` that have not expired are counted.
-pub(crate) async fn count_missing_in_file(session: &Session, path: &Path, slots: &SlotSet) -> Option<u64> {
+/// Counts the keys of a file of `save` that the cluster lacks. Only keys for which `counts` holds and that have not expired are counted.
+pub(crate) async fn count_missing_in_file(
+    session: &Session,
+    path: &Path,
+    counts: impl Fn(&SavedKey) -> bool,
+) -> Option<u64> {
     let _permit = session.reserve_transfer().await;
     let mut reader = KeyReader::open(path).await.ok()?;
     let mut counter = MissingKeys::new(session);
@@ -42,7 +47,7 @@ pub(crate) async fn count_missing_in_file(session: &Session, path: &Path, slots:
         let mut names = Vec::new();
         for key in &batch.keys {
             let has_expired = (1..=now_ms).contains(&key.expires_at);
-            if !has_expired && slots.contains(compute_slot(&key.name)) {
+            if !has_expired && counts(key) {
                 names.push(&key.name[..]);
             }
         }

@@ -1,6 +1,6 @@
 //! A restore is offered only while a copy may have writes that the cluster lacks.
 
-use rce_diagnosis::operations::rejoin::find_primary_with_all_writes;
+use rce_diagnosis::operations::rejoin::OutdatedCopy;
 use rce_output::status;
 
 use super::{
@@ -139,13 +139,17 @@ fn older_file_does_not_end_the_offer_of_keys_that_were_saved_from_memory() {
 }
 
 #[test]
-fn rejoin_sets_a_file_aside_if_its_node_is_ahead_by_less_than_a_write() {
-    let is_set_aside = [PING, 2 * PING].map(|lead| {
+fn rejoin_sets_a_file_aside_if_no_write_of_a_missing_key_fits_into_the_lead_of_its_node() {
+    let is_set_aside = |lead: u64, key_bytes: u64| {
         let cluster = waiting().offset("m1", START + lead);
-        find_primary_with_all_writes(&analyze(&cluster).0.view, cluster.id("m1")).is_some()
-    });
+        let view = analyze(&cluster).0.view;
+        OutdatedCopy::find(&view, cluster.id("m1")).is_some_and(|copy| !copy.may_hide(key_bytes))
+    };
 
-    assert_eq!(is_set_aside, [true, false]);
+    // `SET k1 v` has the size of two pings. The name and the DUMP of its key have 15 bytes.
+    let leads = [PING, 2 * PING, 3 * PING, 3 * PING + 1, 6 * PING, 8 * PING];
+    assert_eq!(leads.map(|lead| is_set_aside(lead, 15)), [true, false, false, false, false, false]);
+    assert_eq!(leads.map(|lead| is_set_aside(lead, 200)), [true, true, true, false, true, false]);
 }
 
 #[test]
