@@ -59,11 +59,11 @@ fn must_save(call: &Call<'_>, node: &Member) -> bool {
     node.keys() != Some(0) && !stays_in_place(call, find_root(call.view, node).unwrap_or(node))
 }
 
-/// Whether a primary serves its slots, and the steps leave it so. Until it has saved, it refuses writes, so its replicas get none.
+/// Whether a primary with a failed save serves its slots, and the steps leave it so. It refuses writes, so its replicas get none.
 fn stays_in_place(call: &Call<'_>, primary: &Member) -> bool {
     let is_swapped = call.caller.nodes_with_role(SWAPPED).contains(&primary.id);
     let is_serving = primary.owns_slots() && call.view.find_presence(primary) == Connected;
-    is_serving && !is_swapped && !call.has_role(primary, role::UNSAVED)
+    is_serving && primary.has_failed_to_save() && !is_swapped && !call.has_role(primary, role::UNSAVED)
 }
 
 pub(super) fn start_primary(call: &Call<'_>) -> Finding {

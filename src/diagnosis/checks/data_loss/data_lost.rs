@@ -306,6 +306,15 @@ fn build_move_finding(context: &Context<'_>, loss: &MovedLoss) -> Finding {
         "{target}There were {keys_before} keys at {when}, and {keys_after} after the move. {advice}."
     );
 
+    let view = context.view;
+    let heir = view
+        .member(*old_owner)
+        .and_then(|old| view.primary_of(old))
+        .filter(|it| it.is_up() && owners.iter().any(|owner| owner.id == it.id));
+    let silent = Vec::from_iter(copies.iter().copied().filter(|member| !member.is_up()));
+    let (rescued, away): (Vec<&Member>, Vec<_>) =
+        silent.iter().partition(|node| heir.is_some() && !view.is_stopped(node));
+
     Finding::new(Subject { shard: Some(old_shard.clone()), ..Subject::nodes([old_label]) }, headline)
         .with_details(details)
         .with_evidence("keys_before", Count(*keys_before))
@@ -316,7 +325,10 @@ fn build_move_finding(context: &Context<'_>, loss: &MovedLoss) -> Finding {
         .in_situation("slots_were_given_away")
         .guarding_last_copy()
         .with_nodes(role::REPLICA, copies.iter().copied().filter(|member| member.is_up()))
-        .with_nodes(role::SILENT, copies.iter().copied().filter(|member| !member.is_up()))
+        .with_nodes(role::SILENT, silent)
+        .with_nodes("HEIR", heir.filter(|_| !rescued.is_empty()))
+        .with_nodes(role::RESCUED, rescued)
+        .with_nodes("AWAY", away)
         .with_nodes(role::EMPTIED, emptied)
         .with_word("KEYS_BEFORE", keys_before)
         .with_nodes(role::OWNER, owners)

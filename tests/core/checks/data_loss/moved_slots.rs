@@ -135,6 +135,26 @@ fn replica_that_follows_the_new_owner_is_saved_until_it_has_copied_it() {
 }
 
 #[test]
+fn frozen_replica_of_a_dissolved_shard_returns_under_a_hold() {
+    let mut polls = PollSequence::default();
+    let before = with_keys(filled(Server::Redis72), &["m2", "r2"], 0);
+    count(&mut polls, &before, &[("m1", &[LEAVING, STAYING])]);
+    let frozen = before.hang("r1").seen_by_all("r1", FailureFlag::Fail);
+    polls.poll(&frozen);
+
+    let given = with_keys(frozen.assign("m2", 0..=5460), &["m1"], 0)
+        .everywhere("m1", |row| row.primary = Some("m2".to_owned()));
+    for _ in 0..3 {
+        count(&mut polls, &given, &[]);
+    }
+    let steps = polls.poll(&given).shown_steps(CODE);
+
+    let find = |text: &str| steps.iter().position(|step| step.starts_with(text)).expect(text);
+    assert!(find("Let `10.0.0.2:6379` hold back") < find("Bring back `10.0.0.4:6379`"), "{steps:#?}");
+    assert!(find("Bring back `10.0.0.4:6379`") < find("Let `10.0.0.4:6379` rejoin"), "{steps:#?}");
+}
+
+#[test]
 fn files_of_a_failed_former_primary_may_have_the_keys() {
     let mut polls = PollSequence::default();
     let before = filled(Server::Redis72);

@@ -129,6 +129,8 @@ fn lists_repair_the_hard_states() {
         watched(FailoverStalled, [Unreachable, Dead, Works], Works, Files::RdbOnFullDisks),
         unwatched(HiddenSuccessor, [Unreachable, CutOff, Dead], Works, Files::RdbOnFullDisks),
         watched(Nothing, [Stopped, Frozen, Dead], Works, Files::RdbOnFullDisks),
+        watched(ShardGivenAway, [Works, Works, Works], Works, Files::RdbOnFullDisks),
+        unwatched(ShardGivenAway, [Stopped, CutOff, Dead], Works, Files::RdbOnFullDisks),
         // The repair of a disk lets a replica with writes of its own sync.
         watched(SplitBrain, [Works, Works, Stopped], Stopped, Files::RdbOnFullDisks),
         unwatched(Restarted, [Frozen, Works, Stopped], Stopped, Files::RdbOnFullDisks),

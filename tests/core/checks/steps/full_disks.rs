@@ -55,7 +55,10 @@ fn full_disk_of_a_member_is_repaired_before_a_server_joins() {
 
     let checked = watch(&cluster);
 
-    checked.assert_steps("replicas_missing", &[&describe_repair(&cluster, "r3"), "Add the server"]);
+    checked.assert_steps(
+        "replicas_missing",
+        &[&describe_repair(&cluster, "r3"), "Save `10.0.0.6:6379` to disk", "Add the server"],
+    );
 }
 
 #[test]

@@ -103,7 +103,10 @@ fn primary_that_has_lost_only_its_identity_joins_again_with_its_keys() {
 fn full_disk_of_any_node_is_repaired_before_the_topology_changes() {
     let before = healthy().info("r2", "rdb_last_bgsave_status", "err");
     let checked = watch(&[before.clone(), failed(before, "r1")]);
-    checked.assert_steps("node_failed", &["Give the data directory of `10.0.0.5:6379` free space", "Start"]);
+    checked.assert_steps(
+        "node_failed",
+        &["Give the data directory of `10.0.0.5:6379` free space", "Save `10.0.0.5:6379` to disk", "Start"],
+    );
 }
 
 #[test]

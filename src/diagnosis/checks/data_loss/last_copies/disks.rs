@@ -61,9 +61,12 @@ fn list_failing_disks(context: &Context<'_>) -> (Vec<NodeId>, Vec<NodeId>) {
         return (Vec::new(), Vec::new());
     }
 
+    let failing_shards = Vec::from_iter(
+        failing.iter().flat_map(|&node| [node, find_root(view, node).unwrap_or(node)]).map(|it| &it.shard),
+    );
     let is_in_other_shard = |node: &Member| {
         let primary = find_root(view, node).filter(|primary| primary.is_up() && primary.owns_slots());
-        primary.is_some_and(|primary| failing.iter().all(|other| other.shard != primary.shard))
+        primary.is_some_and(|primary| !failing_shards.contains(&&primary.shard))
     };
     let (failed, mut doubtful): (Vec<_>, Vec<_>) =
         view.members.iter().filter(|node| !node.is_up()).partition(|node| has_failed_to_save(context, node));

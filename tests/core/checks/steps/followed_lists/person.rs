@@ -303,6 +303,8 @@ impl Person {
     fn act(&mut self, action: &str, nodes: &[Id]) {
         let world = &mut self.scene.world;
         for &id in nodes {
+            let follows_primary =
+                world.servers[id].primary().is_none_or(|it| world.servers[it].primary().is_none());
             let server = &mut world.servers[id];
             if server.is_dead() {
                 self.has_met_dead_host |= action != "keep_stopped";
@@ -329,8 +331,10 @@ impl Person {
                     server.save(world.now);
                     world.copied.extend(server.list_filed_writes());
                 }
-                // A frozen process cannot save, and it deletes its keys as soon as it continues. The runbook states that limit.
-                "save_on_host" if server.process == Process::Frozen => world.copied.extend(&server.memory),
+                // A frozen process cannot save, and applies the deletions of its primary when it continues. The runbook states that limit.
+                "save_on_host" if server.process == Process::Frozen && follows_primary => {
+                    world.copied.extend(&server.memory)
+                }
                 _ => {}
             }
         }

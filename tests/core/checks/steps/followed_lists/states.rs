@@ -41,6 +41,8 @@ pub(super) enum Event {
     RestartedAndHeld,
     /// A third of the slots went to another shard without their keys, after the faults of the replicas.
     SlotsGivenAway,
+    /// The same for all slots of the shard, whose nodes then follow the new owner.
+    ShardGivenAway,
     SomeSlotsUnassigned,
     AllSlotsUnassigned,
     /// The first replica has taken over, and then lost its slots.
@@ -85,6 +87,7 @@ pub(super) fn list_states() -> Vec<State> {
         Restarted,
         RestartedAndHeld,
         SlotsGivenAway,
+        ShardGivenAway,
         SomeSlotsUnassigned,
         AllSlotsUnassigned,
         SuccessorLostItsSlots,
@@ -232,9 +235,9 @@ impl Scene {
                 primary.has_failed_to_save = primary.is_disk_full;
                 self.wait(1);
             }
-            Event::SlotsGivenAway => {
+            Event::SlotsGivenAway | Event::ShardGivenAway => {
                 self.wait(1);
-                self.world.claim(M3, &[0]);
+                self.world.claim(M3, if event == Event::SlotsGivenAway { &[0] } else { &[0, 1] });
                 self.wait(2);
                 // Only the nodes that were away still have the deleted keys.
                 let now = self.world.now;
