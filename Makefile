@@ -1,7 +1,7 @@
 # The two main commands are `make demo` and `make test`.
 CARGO ?= cargo
 .DEFAULT_GOAL := help
-.PHONY: help demo demo-fault demo-heal test test-all test-core test-release test-image test-chart test-package build deb bench bench-scale bench-outages bench-peer bench-compare fmt docs e2e long follower screenshots release
+.PHONY: help demo demo-fault demo-heal test test-all test-core test-release test-image test-chart test-package build deb bench bench-scale bench-outages bench-interfaces bench-peer bench-compare fmt docs e2e long follower screenshots release
 
 main_targets = demo demo-fault demo-heal test test-all test-core build deb fmt docs
 
@@ -59,13 +59,16 @@ bench: ## benchmark parsing, analysis, encoding and state files; then the whole 
 	$(CARGO) bench --locked --bench core
 	$(CARGO) bench --locked --bench state
 	$(CARGO) bench --locked --bench cost
-	$(CARGO) bench --locked --bench repair
 
 bench-scale: bench-outages ## benchmark with simulated clusters: up to 1000 nodes, also in outages, and up to 300 clusters of 20
 	$(CARGO) bench --locked --bench scale
 
 bench-outages: $(if $(PROGRAM),,build) ## only the outages of bench-scale; ARGS=--help lists the options
 	python3 -B benches/outages/outages.py $(program) $(ARGS)
+
+bench-interfaces: $(if $(PROGRAM),,build) ## time the commands and the cluster dashboard next to their peers; ARGS=--help lists the options
+	@scripts/setup
+	python3 -B benches/outages/interfaces.py $(program) $(ARGS)
 
 bench-peer: ## compare with redis_exporter on the same real clusters of 6, 30 and 100 nodes
 	@scripts/setup

@@ -67,8 +67,8 @@ def list_missed_targets(scenario: str, result: Result, unit: float, max_mib: int
         yield "another cluster has missed a poll"
 
 
-def publish(table: str) -> None:
-    begin, end = "<!-- measured: outages -->\n", "<!-- end: outages -->"
+def publish(name: str, table: str) -> None:
+    begin, end = f"<!-- measured: {name} -->\n", f"<!-- end: {name} -->"
     before, rest = DOCUMENT.read_text().split(begin)
     DOCUMENT.write_text(f"{before}{begin}\n{table}\n{end}{rest.split(end)[1]}")
 
@@ -113,7 +113,7 @@ def main() -> None:
         for missed in list_missed_targets(scenario, result, unit, MAX_MIB_WITH_HISTORY if options.history else MAX_MIB):
             print(f"missed in {scenario}: {missed}")
     if os.environ.get("UPDATE") == "1":
-        publish(table)
+        publish("outages", table)
 
 
 if __name__ == "__main__":
