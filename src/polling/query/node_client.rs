@@ -111,11 +111,11 @@ impl NodeClient {
         replies.slot_key_counts = responses.slot_keys;
         if let Some(connection) = &mut self.idle.lock().connection {
             replies.command_replies = connection.last_replies.record(responses.command_replies);
+            self.refused_users.update(&replies);
             if connection.skips_unbounded_replies {
                 replies.command_replies.extend(list_skipped_replies(responses.timing));
             }
             replies.certificate_expiry = connection.certificate_expiry;
-            self.refused_users.update(&replies);
         }
         replies.exporter_commands = self.commands + self.sent_pings;
         replies

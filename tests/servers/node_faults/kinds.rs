@@ -57,6 +57,8 @@ fn commands_with_long_replies_are_soon_sent_again_after_one_closed_connection() 
         samples.find("rediscluster_node_probe_up", &links) == Some(0.0)
     });
     test.clear_fault(&["m1"], OnOpenConnection);
+    // The next connection must not take the commands that were left out for refused ones.
+    test.served.node("m1").close_connections();
 
     test.assert_recovered(&mut timing);
 }
