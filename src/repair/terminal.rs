@@ -78,7 +78,7 @@ impl Terminal {
             return BARS.suspend(|| print_error(text));
         }
         BARS.suspend(|| {
-            writeln!(io::stdout(), "{}", replace_in_lines(&self.add_label(text))).unwrap_or_default()
+            writeln!(io::stdout(), "{}", replace_in_lines(&self.add_label(text))).unwrap_or_default();
         });
     }
 

@@ -3,7 +3,7 @@
 mod receipts;
 mod tally;
 
-use std::collections::{BTreeMap, BTreeSet, HashSet};
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -82,7 +82,8 @@ impl Restorer {
         batch: &'a Batch,
     ) -> Result<Vec<&'a SavedKey>> {
         // SCAN can list a key twice.
-        let mut names = HashSet::with_capacity(batch.keys.len());
+        #[allow(clippy::disallowed_types, reason = "its order is not used, and a tree takes much longer")]
+        let mut names = std::collections::HashSet::with_capacity(batch.keys.len());
         let mut keys = batch.keys.iter().filter(|key| names.insert(&key.name)).collect_vec();
         self.tally.existing += (batch.keys.len() - keys.len()) as u64;
 

@@ -333,7 +333,7 @@ impl Person {
                 }
                 // A frozen process cannot save, and applies the deletions of its primary when it continues. The runbook states that limit.
                 "save_on_host" if server.process == Process::Frozen && follows_primary => {
-                    world.copied.extend(&server.memory)
+                    world.copied.extend(&server.memory);
                 }
                 _ => {}
             }
