@@ -326,6 +326,7 @@ impl Trackers {
             loads,
             stalls: self.load.stalls.all.clone(),
             requests,
+            request_errors: self.requests.sum_errors(),
             healthy_rates: self.healthy_rates.clone(),
             failover_traffic,
             forecasts,

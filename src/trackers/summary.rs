@@ -106,6 +106,8 @@ pub struct HistorySummary {
     pub stalls: Vec<Stall>,
     /// The requests of applications, by index of the member.
     pub requests: Vec<NodeRequests>,
+    /// The failed requests and refused logins of all nodes since the exporter started, by error code. Nodes that have left still count.
+    pub request_errors: BTreeMap<&'static str, u64>,
     pub healthy_rates: HealthyRates,
     pub failover_traffic: TrafficAfterFailovers,
     pub forecasts: Forecasts,

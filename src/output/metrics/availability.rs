@@ -30,6 +30,11 @@ pub(super) static METRICS: &[Metric] = &[
         KnownNodeBy(&["error"], emit_errors),
     ),
     Metric::counter(
+        "request_errors_total",
+        "The same errors as in node_request_errors_total for the whole cluster, including the nodes that have left",
+        ClusterBy(&["error"], emit_errors_of_cluster),
+    ),
+    Metric::counter(
         "slots_observed_seconds_total",
         "Slots times seconds of which the exporter knows whether they were served. Time does not count while the \
          exporter is paused, cut off or locked out",
@@ -111,6 +116,12 @@ fn emit_errors(result: &PollResult, member: &Member, emit: &mut EmitSample<'_>) 
 
     let totals = requests.error_totals.iter().map(|(code, total)| (*code, *total as u64));
     emit_by_error_code(totals, emit);
+}
+
+fn emit_errors_of_cluster(result: &PollResult, emit: &mut EmitSample<'_>) {
+    if result.view.members.iter().any(counts_errors) {
+        emit_by_error_code(result.history.request_errors.iter().map(|(code, total)| (*code, *total)), emit);
+    }
 }
 
 /// Whether a node has replied with its errors by code. Without them, failed requests are not known.

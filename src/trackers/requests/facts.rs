@@ -1,5 +1,6 @@
 //! How a node serves the requests of applications, as `command_kinds` defines them.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
@@ -304,6 +305,13 @@ impl NodeRequests {
     /// none.
     pub fn count_failed_logins(&self, rates: &RequestRates) -> f64 {
         if self.is_locked_out() { rates.wrong_logins } else { 0.0 }
+    }
+
+    pub(super) fn add_errors_to(&self, sums: &mut BTreeMap<&'static str, u64>) {
+        for &(code, total) in &self.error_totals {
+            let sum = sums.entry(code).or_default();
+            *sum = sum.saturating_add(total as u64);
+        }
     }
 
     pub(super) fn count_errors(&mut self, code: &'static str, count: f64) {

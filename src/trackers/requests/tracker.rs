@@ -5,7 +5,7 @@
 //!
 //! Shares are measured over the last 15 to 45 seconds.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
@@ -50,6 +50,9 @@ pub(crate) struct RequestTracker {
     old_errors: OldErrors,
     #[serde(skip)]
     counters: PerNode<Box<Counters>>,
+    /// The errors of the nodes that have left, by error code. They stay in the sum of the cluster, because a counter must not fall.
+    #[serde(skip)]
+    departed_errors: BTreeMap<&'static str, u64>,
     /// Since when an owner has blocked its clients, or refused their logins.
     #[serde(skip)]
     stuck_since: Option<MonotonicTime>,
@@ -65,8 +68,7 @@ impl RequestTracker {
         limits: &Limits,
     ) -> Vec<NodeRequests> {
         self.follow_failovers(changes);
-        self.roles.forget_departed(view);
-        self.counters.forget_departed(view);
+        self.forget_departed(view);
 
         let usual_refusals = self.roles.values().filter_map(|role| role.baseline.usual_refused_logins());
         let refused_logins = usual_refusals.fold(0.0, f64::max);
@@ -140,6 +142,26 @@ impl RequestTracker {
     /// The successful requests of a node up to its last reply; `None` until it has replied twice.
     pub(crate) fn estimate_successes(&self, node: NodeId) -> Option<Successes> {
         self.counters.get(&node)?.estimate_successes()
+    }
+
+    /// The failed requests and refused logins of all nodes since the exporter started, by error code.
+    pub(crate) fn sum_errors(&self) -> BTreeMap<&'static str, u64> {
+        let mut sums = self.departed_errors.clone();
+        for counters in self.counters.values() {
+            counters.requests.add_errors_to(&mut sums);
+        }
+        sums
+    }
+
+    fn forget_departed(&mut self, view: &ClusterView) {
+        for (id, counters) in self.counters.iter() {
+            if view.member(*id).is_none() {
+                counters.requests.add_errors_to(&mut self.departed_errors);
+            }
+        }
+
+        self.roles.forget_departed(view);
+        self.counters.forget_departed(view);
     }
 
     fn find_failing_redirects(&mut self, view: &ClusterView, conditions: &Conditions<'_>, limits: &Limits) {

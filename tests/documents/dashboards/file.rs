@@ -70,18 +70,6 @@ impl Dashboard {
     }
 }
 
-/// The shortest `$__rate_interval` of the query at a location. Grafana makes it four times as long as a fixed min step, or as its
-/// default of 15 s.
-pub(crate) fn find_shortest_window(location: &str) -> &'static str {
-    for panel in all_dashboards().iter().flat_map(Dashboard::data_panels) {
-        let mut fixed = panel.targets().iter().filter(|target| target["interval"] == "30s");
-        if fixed.any(|target| format!("{} {}", panel.location(), panel.name_query(target)) == location) {
-            return "2m";
-        }
-    }
-    "1m"
-}
-
 /// One panel.
 #[derive(Clone, Copy)]
 pub(crate) struct Panel<'a> {

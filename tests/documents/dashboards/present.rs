@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use itertools::Itertools;
 use serde_json::{Value, json};
 
-use super::evaluate::{find_query, run_cases, series};
-use super::file::{Dashboard, all_dashboards, find_shortest_window, text};
+use super::evaluate::{run_cases, series};
+use super::file::{Dashboard, all_dashboards, text};
 use super::promql::Query;
 
 const SCRAPE_SECONDS: [u32; 4] = [5, 15, 30, 60];
@@ -20,7 +20,7 @@ fn list_rates() -> Vec<(String, String)> {
                 .replace("$job", "j")
                 .replace("$redis_cluster", "c")
                 .replace("$redis_node", "n")
-                .replace("$__rate_interval", find_shortest_window(&at));
+                .replace("$__rate_interval", "1m");
             rates.push((at, query));
         }
     }
@@ -54,13 +54,12 @@ fn expect_result(at: &str, query: &str, seconds: u32, has_result: bool) -> Value
 }
 
 #[test]
-fn dead_node_has_no_rate_soon_after_the_window() {
+fn dead_node_has_no_rate_after_75_seconds() {
     for (scrape, death) in SCRAPE_SECONDS.into_iter().cartesian_product([300, 330]) {
         let mut cases = Vec::new();
         for (at, query) in list_rates() {
             cases.push(expect_result(&at, &query, death - 1, true));
-            let has_long_window = find_shortest_window(&at) == "2m";
-            for later in if has_long_window { [120, 135, 150] } else { [75, 100, 150] } {
+            for later in [75, 100, 150] {
                 cases.push(expect_result(&at, &query, death + later, false));
             }
         }
@@ -94,12 +93,4 @@ fn tiles_and_tables_do_not_wait_for_a_whole_minute() {
             assert!(!text(&target["expr"]).contains("[2m:1m]"), "{}", panel.location());
         }
     }
-}
-
-/// Each node has 20 of these series, so each further selector costs as much as several other graphs.
-#[test]
-fn errors_of_all_nodes_are_read_once() {
-    let query = find_query("cluster: Errors by code A");
-
-    assert_eq!(Query::parse(&query).unwrap().selectors.len(), 1, "{query}");
 }

@@ -7,7 +7,6 @@ use itertools::Itertools;
 use serde_json::{Value, json};
 
 use super::evaluate::{assert_sums, run_cases, series};
-use super::file::find_shortest_window;
 use crate::common::exporter::CLUSTER;
 use crate::common::tools::files;
 
@@ -71,6 +70,7 @@ fn build_input(scrapes: &[String], per_minute: usize) -> Vec<Value> {
 /// Replaces the variables as Grafana does for a data source with its defaults, even if it ignores `$min_step`.
 fn fill_in(query: &str, node: &str) -> String {
     query
+        .replace("$__rate_interval", "1m")
         .replace("$__interval", "15s")
         .replace("$__range", "1h")
         .replace("$job", ".+")
@@ -84,7 +84,6 @@ pub(super) fn assert_all_have_data(scrapes: &[String], queries: &[(String, Strin
     for (at, query) in queries {
         // Annotations have a step of their own.
         let query = &query.replace("[$__interval]", "[1m]");
-        let query = &query.replace("$__rate_interval", find_shortest_window(at));
         // A ratio of the last minute has no value without requests, and the last two recorded scrapes can have the same counters.
         let needs_requests = query.contains("[2m:1m]") && (query.contains(" / ") || query.contains("> 0"));
         let is_brief =

@@ -12,7 +12,7 @@ fn every_window_follows_the_min_step() {
     for target in all_dashboards().iter().flat_map(Dashboard::data_panels).flat_map(Panel::targets) {
         let expr = text(&target["expr"]);
         assert!(
-            !expr.contains("$__rate_interval") || ["$min_step", "30s"].contains(&text(&target["interval"])),
+            !expr.contains("$__rate_interval") || target["interval"] == "$min_step",
             "no min step: {expr}"
         );
     }

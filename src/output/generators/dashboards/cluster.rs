@@ -308,11 +308,9 @@ fn list_load() -> Vec<Panel> {
         graph("Errors by code", RATE)
             .about(
                 "Failed requests and refused logins of applications per second. The errors of the \
-                 exporter, redirects and other errors of normal operation are left out. Each point is \
-                 the average of at least two minutes.",
+                 exporter, redirects and other errors of normal operation are left out.",
             )
-            .series("{{error}}", sum("error", long_rate("redis_node, error", "@node_request_errors_total")))
-            .with_long_window()
+            .series("{{error}}", burst_rate("error", "@request_errors_total"))
             .runbooks(&["requests_failing"])
             .if_empty("No errors known"),
         start_response_time().nodes(peak(NODE, "@node_response_seconds")).series_as(

@@ -76,8 +76,6 @@ pub(super) struct Panel {
     pub(super) runbooks: Vec<&'static str>,
     pub(super) if_empty: &'static str,
     pub(super) is_low_bad: bool,
-    /// The least time between two points, or a variable with that time. Grafana makes `$__rate_interval` at least four times as long.
-    pub(super) min_step: &'static str,
 }
 
 /// Creates a panel that shows the present value.
@@ -100,7 +98,6 @@ pub(super) fn graph(title: &'static str, style: Style) -> Panel {
         runbooks: Vec::new(),
         if_empty: "unknown",
         is_low_bad: false,
-        min_step: "$min_step",
     }
 }
 
@@ -139,11 +136,6 @@ impl Panel {
     /// Lists the lowest series first in the legend.
     pub(super) fn lowest_first(self) -> Self {
         Self { is_low_bad: true, ..self }
-    }
-
-    /// Makes `$__rate_interval` at least two minutes long, so that it has two samples even with one scrape a minute.
-    pub(super) fn with_long_window(self) -> Self {
-        Self { min_step: "30s", ..self }
     }
 
     /// Adds a query without a legend.

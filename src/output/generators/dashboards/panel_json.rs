@@ -26,8 +26,12 @@ pub(super) fn build_panel(panel: &Panel, scope: DashboardScope) -> Value {
     json["description"] = describe(panel).into();
     json["datasource"] = refer_to_data_source();
     json["links"] = links.collect();
-    json["targets"] =
-        panel.queries.iter().enumerate().map(|(index, it)| build_target(index, it, panel, scope)).collect();
+    json["targets"] = panel
+        .queries
+        .iter()
+        .enumerate()
+        .map(|(index, it)| build_target(index, it, panel.kind, scope))
+        .collect();
 
     // The subquery has a step of 30 s. A shorter interval would make its range shorter than one step, so that it could be empty.
     let has_subquery = panel.queries.iter().any(|query| query.text.contains(HALF_MINUTES));
@@ -65,19 +69,19 @@ fn name_query(index: usize) -> String {
     letter.into()
 }
 
-fn build_target(index: usize, query: &Query, panel: &Panel, scope: DashboardScope) -> Value {
-    let is_instant = matches!(panel.kind, PanelKind::Tile | PanelKind::Table);
+fn build_target(index: usize, query: &Query, kind: PanelKind, scope: DashboardScope) -> Value {
+    let is_instant = matches!(kind, PanelKind::Tile | PanelKind::Table);
     let mut target = json!({ "refId": name_query(index), "datasource": refer_to_data_source(), "expr": scope.expand(&query.text),
         "instant": is_instant, "range": !is_instant });
 
-    if panel.kind == PanelKind::Table {
+    if kind == PanelKind::Table {
         target["format"] = "table".into();
     }
     if !query.legend.is_empty() {
         target["legendFormat"] = query.legend.as_str().into();
     }
     if !is_instant {
-        target["interval"] = panel.min_step.into();
+        target["interval"] = "$min_step".into();
     }
     target
 }

@@ -183,12 +183,6 @@ pub(super) fn burst_rate(by: &str, counter: &str) -> String {
     rate_within("$__rate_interval", by, counter)
 }
 
-/// Like [`burst_rate`], for a counter with many series on each node. It reads each series once and not three times, so its panel needs
-/// `with_long_window` for slow scrapes.
-pub(super) fn long_rate(by: &str, counter: &str) -> String {
-    max(by, format!("rate({counter}[$__rate_interval])"))
-}
-
 /// The rate of the last 60 seconds, for a tile or a table.
 pub(super) fn present_rate(by: &str, counter: &str) -> String {
     rate_within("1m", by, counter)

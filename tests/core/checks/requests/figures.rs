@@ -66,6 +66,23 @@ fn errors_are_counted_by_code_without_those_of_normal_operation() {
 }
 
 #[test]
+fn errors_of_the_cluster_keep_those_of_a_node_that_has_left() {
+    let count = |checked: CheckedPoll| {
+        samples(&Arc::new(checked.0)).value("rediscluster_request_errors_total", &[("error", "NOPERM")])
+    };
+    let denied = [Rejected("get", "NOPERM", 2.0)];
+    let mut traffic = Traffic::after(&USUAL, 2);
+
+    traffic.count_on("r1", &denied);
+    assert_eq!(count(traffic.poll(&usual_and(&denied), 1)), 20.0);
+
+    let without_replica = traffic.cluster.clone().strangers(&["r1"]).remove("r1");
+    let checked = traffic.timeline.poll(&without_replica, 3);
+    assert!(checked.0.view.member(traffic.cluster.id("r1")).is_none());
+    assert_eq!(count(checked), 20.0);
+}
+
+#[test]
 fn writes_of_the_primary_are_no_requests_to_its_replica() {
     let mut traffic = Traffic::after(&[], 1);
     traffic.node = "r1";
