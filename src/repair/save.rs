@@ -221,6 +221,7 @@ async fn copy_keys(session: &mut Session, target: &Target, file: &mut KeyWriter)
     read_patiently(session, &mut scanner, KeyScanner::require_room).await?;
     file.write_batch(&scanner.read_libraries(&before).await?).await?;
     let mut progress = Progress::new(session.terminal);
+    scanner.may_read_ahead = true;
     while let Some(batch) = read_patiently(session, &mut scanner, KeyScanner::read_batch).await? {
         file.write_batch(&batch).await?;
         progress.advance(file.keys, counted, || format!("So far: {} saved", format_keys(file.keys)));

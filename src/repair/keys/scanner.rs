@@ -10,7 +10,7 @@ use super::reads::expect_size;
 use super::sizes::{classify_key, count_within};
 use crate::connection::{Connection, LONG_REPLY_TIMEOUT};
 use crate::error::Result;
-use crate::key_file::batch::{Batch, HugeKey, quote_key};
+use crate::key_file::batch::{Batch, HugeKey, SavedKey, quote_key};
 use crate::session::Session;
 use crate::terminal::{Progress, Terminal};
 use rce_cluster::model::cluster_view::ClusterView;
@@ -21,9 +21,9 @@ use rce_cluster::model::slots::SlotSet;
 use rce_cluster::shard::MemoryUse;
 use rce_diagnosis::operations::huge_keys::{HUGE_BYTES, find_pause};
 use rce_diagnosis::operations::key_access::list_databases;
-use rce_diagnosis::operations::reply_room::ReplyRoom;
+use rce_diagnosis::operations::reply_room::{BATCH_BYTES, ReplyRoom};
 use rce_diagnosis::operations::server_state::count_keys;
-use round_trip::Scan;
+use round_trip::{RequestedValues, Scan, ValueTiming};
 
 /// The name of a key, and its bytes of memory.
 type Listed = (Vec<u8>, u64);
@@ -35,14 +35,19 @@ pub(crate) struct KeyScanner {
     pub(crate) importing: SlotSet,
     /// Whether only the keys of these slots are read.
     pub(crate) reads_only_importing: bool,
+    /// Whether replies may stay unread between two batches. The caller must then leave the connection alone until the last batch or an error.
+    pub(crate) may_read_ahead: bool,
     terminal: Terminal,
     view: Arc<ClusterView>,
     info: Info,
     /// The databases that are not finished, the current one first.
     databases: VecDeque<u32>,
     scan: Scan,
-    /// The keys that were measured, and not read yet.
+    /// The keys that were measured, and whose values are not requested yet.
     listed: VecDeque<Listed>,
+    requested: Option<RequestedValues>,
+    /// The keys that were read, and are in no batch yet.
+    received: Vec<SavedKey>,
     room: ReplyRoom,
     /// Whether the server replies to MEMORY USAGE.
     has_sizes: bool,
@@ -70,12 +75,15 @@ impl KeyScanner {
             server,
             importing: SlotSet::new(),
             reads_only_importing: false,
+            may_read_ahead: false,
             terminal: session.terminal,
             view: Arc::clone(&session.view),
             info: info.clone(),
             databases: list_databases(info).into(),
             scan: Scan::default(),
             listed: VecDeque::new(),
+            requested: None,
+            received: Vec::new(),
             room,
             has_sizes: true,
         })
@@ -127,7 +135,7 @@ impl KeyScanner {
 
     /// Reads the next batch of keys, which may be empty. Returns `None` after the last database.
     pub(crate) async fn read_batch(&mut self) -> Result<Option<Batch>> {
-        if self.listed.is_empty() && self.scan.has_ended() {
+        if self.has_requested_all() && self.received.is_empty() {
             self.databases.pop_front();
             self.scan = Scan::default();
         }
@@ -139,23 +147,37 @@ impl KeyScanner {
         let usual_patience = self.server.patience;
         let large_key = self.listed.front().filter(|(_, bytes)| *bytes > batch_bytes).cloned();
         if let Some(key) = &large_key {
+            self.receive_values().await??;
             self.prepare_large_key(key).await?;
         }
         let waiting_bytes: u64 = self.listed.iter().skip(count).map(|(_, bytes)| bytes).sum();
         let needs_more_keys = large_key.is_none() && waiting_bytes < batch_bytes;
+        let timing =
+            if large_key.is_none() && self.can_read_ahead() { ValueTiming::Later } else { ValueTiming::Now };
 
-        let listed = take(&mut self.listed);
         let mut scan = take(&mut self.scan);
-        let names = Vec::from_iter(listed.iter().take(count).map(|(name, _)| &name[..]));
-        let result = self.make_round_trip(&names, needs_more_keys.then_some(&mut scan)).await;
-        self.listed = listed;
+        let measured = self.make_round_trip(count, timing, needs_more_keys.then_some(&mut scan)).await;
         self.scan = scan;
-
-        let (keys, measured) = result?;
+        self.listed.extend(measured?);
         self.server.patience = usual_patience;
-        self.listed.drain(..count);
-        self.listed.extend(measured);
-        Ok(Some(Batch { database, keys, libraries: Vec::new() }))
+
+        if self.has_requested_all() {
+            self.receive_values().await??;
+        }
+        Ok(Some(Batch { database, keys: take(&mut self.received), libraries: Vec::new() }))
+    }
+
+    /// Whether the values of all keys of the current database were requested.
+    fn has_requested_all(&self) -> bool {
+        self.listed.is_empty() && self.scan.has_ended()
+    }
+
+    /// Whether a batch may be requested before the previous one is read. The server then holds the replies of both, so it must have ample
+    /// memory. A server without `PEXPIRETIME` needs a call for its time between two batches.
+    fn can_read_ahead(&self) -> bool {
+        self.may_read_ahead
+            && self.room.choose_batch_bytes() == BATCH_BYTES
+            && Feature::ExpiryTimes.is_in(&self.info) == Some(true)
     }
 
     /// Makes sure that a key which needs a batch of its own does no harm that the person has not accepted.
@@ -199,7 +221,7 @@ impl KeyScanner {
         let mut large = Vec::new();
         let mut scan = Scan::default();
         while !scan.has_ended() && self.has_sizes {
-            let (_, keys) = self.make_round_trip(&[], Some(&mut scan)).await?;
+            let keys = self.make_round_trip(0, ValueTiming::Now, Some(&mut scan)).await?;
             large.extend(keys.into_iter().filter(|(_, bytes)| *bytes > limit));
             let describe = || format!("Measuring the keys of {}", self.server.target);
             progress.advance(scan.measured_keys, count_keys(&self.info), describe);

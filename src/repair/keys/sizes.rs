@@ -37,8 +37,7 @@ pub(super) async fn correct_estimates(
     importing: &SlotSet,
 ) -> Result<Vec<u64>> {
     let mut sizes = estimates.iter().map(to_bytes).collect_vec();
-    let sampled =
-        sizes.iter().positions(|size| (SAMPLED_BYTES..UNMEASURABLE_BYTES).contains(size)).collect_vec();
+    let sampled = estimates.iter().positions(needs_correction).collect_vec();
 
     let mut rest = &sampled[..];
     while !rest.is_empty() {
@@ -51,6 +50,11 @@ pub(super) async fn correct_estimates(
         rest = later;
     }
     Ok(sizes)
+}
+
+/// Whether [`correct_estimates`] measures a key again, by its reply to [`ESTIMATE`].
+pub(super) fn needs_correction(estimate: &Reply) -> bool {
+    (SAMPLED_BYTES..UNMEASURABLE_BYTES).contains(&to_bytes(estimate))
 }
 
 /// Counts the leading sizes whose sum stays within `limit`. The first one always counts.

@@ -59,6 +59,31 @@ fn saves_a_replica_that_refuses_reads_and_leaves_no_setting() {
     }
 }
 
+/// The node refuses a batch while the next one is already on its way.
+#[test]
+fn save_has_each_key_once_if_the_cluster_goes_down_meanwhile() {
+    skip_without_server!();
+    let cluster = boot(Cluster::of(3, 0));
+    let node = cluster.primary(0);
+    let operator = Operator::new();
+    write_keys(&cluster, node, "b", "", 60_000);
+    // The first of these keys is measured twice, and the second needs a batch of its own.
+    for (name, bytes) in [("{b}medium", "20000"), ("{b}large", "5000000")] {
+        cluster.cli(node, &["SETRANGE", name, bytes, "x"]);
+    }
+
+    let child = start_blocked_save(&operator, node);
+    let _broken = Fault::Killed.apply(&cluster, cluster.primary(1));
+    await_that("the cluster is down", || cluster.cli(node, &["GET", "{b}1"]).contains("CLUSTERDOWN"));
+    cluster.cli(node, &["CONFIG", "RESETSTAT"]);
+    let output = child.wait_with_output().unwrap();
+
+    let printed = String::from_utf8_lossy(&output.stderr);
+    assert!(printed.contains("Saved 60,002 keys"), "{printed}");
+    assert!(cluster.cli(node, &["INFO", "errorstats"]).contains("CLUSTERDOWN"), "a batch was refused");
+    assert_eq!(setting(&cluster, node, "cluster-allow-reads-when-down"), "no");
+}
+
 #[test]
 fn save_fails_if_the_node_loses_its_keys_meanwhile() {
     skip_without_server!();

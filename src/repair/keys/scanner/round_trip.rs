@@ -1,11 +1,12 @@
 //! One round trip of a scanner. A key takes three of them: it is listed, then measured, and then read. Each round trip does all three
-//! things for different keys, so a distant server costs one wait for each batch.
+//! things for different keys, so a distant server costs at most one wait for each batch.
+//!
+//! The values come last in a round trip, because the next one does not depend on them. So it can be on its way while the server works.
 
 use super::{KeyScanner, Listed};
 use crate::error::Result;
-use crate::key_file::batch::SavedKey;
 use crate::keys::reads::{KeyCalls, ScanPage, choose_reading_commands, collect_keys};
-use crate::keys::sizes::{ESTIMATE, correct_estimates};
+use crate::keys::sizes::{ESTIMATE, correct_estimates, needs_correction};
 use crate::pipeline::Pipeline;
 use rce_cluster::model::info::Info;
 use rce_cluster::model::reply::Reply;
@@ -33,18 +34,36 @@ impl Scan {
     }
 }
 
+/// When the values that a round trip requests are read.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum ValueTiming {
+    Now,
+    /// After the next round trip was sent, unless this one fails or needs further calls.
+    Later,
+}
+
+/// Keys whose values were requested. Their replies are the next ones on the connection.
+pub(super) struct RequestedValues {
+    keys: Vec<Listed>,
+    calls: KeyCalls,
+    /// The milliseconds to add to each expiry.
+    start: u64,
+}
+
 impl KeyScanner {
-    /// Reads the keys `names`, and continues `scan`. Returns these keys, and those that were measured. An error reply leaves `scan`
-    /// as it was.
+    /// Requests the values of the first `count` listed keys, and continues `scan`. Returns the keys that were measured. An error reply
+    /// leaves `scan` as it was, and no reply unread.
     pub(super) async fn make_round_trip(
         &mut self,
-        names: &[&[u8]],
+        count: usize,
+        timing: ValueTiming,
         scan: Option<&mut Scan>,
-    ) -> Result<(Vec<SavedKey>, Vec<Listed>)> {
+    ) -> Result<Vec<Listed>> {
         let unmeasured = Vec::from_iter(scan.iter().flat_map(|scan| &scan.unmeasured).map(Vec::as_slice));
         let cursor = scan.as_ref().and_then(|scan| scan.cursor);
         let key_bytes = scan.as_ref().and_then(|scan| scan.measured_bytes.checked_div(scan.measured_keys));
         let (commands, start) = choose_reading_commands(&mut self.server, &self.info).await?;
+        let keys = Vec::from_iter(self.listed.drain(..count));
 
         // The memory is read first, before the other replies count towards it.
         let mut pipeline = Pipeline::default();
@@ -52,31 +71,58 @@ impl KeyScanner {
         if reads_memory {
             pipeline.push(&["INFO", "memory"]);
         }
-        let reads = KeyCalls::push(&mut pipeline, commands, names, &self.importing);
-        let estimated = if self.has_sizes { &unmeasured[..] } else { &[] };
-        let estimates = KeyCalls::push(&mut pipeline, ESTIMATE, estimated, &self.importing);
         if let Some(cursor) = cursor {
             pipeline.push(&ScanPage::write_command(cursor, self.room.choose_scanned_keys(key_bytes)));
         }
+        let estimated = if self.has_sizes { &unmeasured[..] } else { &[] };
+        let estimates = KeyCalls::push(&mut pipeline, ESTIMATE, estimated, &self.importing);
+        let calls = KeyCalls::push(&mut pipeline, commands, &list_names(&keys), &self.importing);
         self.server.send(&pipeline).await?;
 
-        // All replies are read before any is judged, so that the connection stays usable after an error reply.
+        let earlier_values = self.receive_values().await?;
         let memory = if reads_memory { Some(self.server.read().await?) } else { None };
-        let values = reads.read(&mut self.server).await?;
-        let estimates = estimates.read(&mut self.server).await?;
         let page = if cursor.is_some() { Some(self.server.read().await?) } else { None };
+        let estimates = estimates.read(&mut self.server).await?;
+        self.requested = Some(RequestedValues { keys, calls, start });
 
+        // Before an error or another call, all replies are read, so that the connection stays usable.
+        let page = earlier_values.and_then(|()| self.accept_memory_and_page(memory, page));
+        let are_sizes_final = estimates.as_ref().is_ok_and(|replies| !replies.iter().any(needs_correction));
+        if timing == ValueTiming::Now || page.is_err() || !are_sizes_final {
+            self.receive_values().await??;
+        }
+
+        let page = page?;
+        let sizes = self.measure(&unmeasured, estimates).await?;
+        Ok(scan.map(|scan| self.advance(scan, sizes, page)).unwrap_or_default())
+    }
+
+    /// Reads the values that were requested, if any. The inner error is an error reply, after which their keys are listed again.
+    pub(super) async fn receive_values(&mut self) -> Result<Result<()>> {
+        let Some(RequestedValues { keys, calls, start }) = self.requested.take() else { return Ok(Ok(())) };
+
+        match calls.read(&mut self.server).await? {
+            Ok(replies) => {
+                self.received.extend(collect_keys(&self.server, &list_names(&keys), replies, start)?);
+                Ok(Ok(()))
+            }
+            Err(error) => {
+                self.listed.extend(keys);
+                Ok(Err(error))
+            }
+        }
+    }
+
+    /// Takes the free memory from the reply to `INFO memory`, and parses the reply to `SCAN`.
+    fn accept_memory_and_page(
+        &mut self,
+        memory: Option<Reply>,
+        page: Option<Reply>,
+    ) -> Result<Option<ScanPage>> {
         if let Some(reply) = memory {
             self.room.update(&Info::parse(self.server.check("INFO", reply)?.text().unwrap_or_default()));
         }
-        let keys = collect_keys(&self.server, names, values?, start)?;
-        let page = page
-            .map(|reply| ScanPage::parse(&self.server, &self.server.check("SCAN", reply)?))
-            .transpose()?;
-        let sizes = self.measure(&unmeasured, estimates).await?;
-
-        let measured = scan.map(|scan| self.advance(scan, sizes, page)).unwrap_or_default();
-        Ok((keys, measured))
+        page.map(|reply| ScanPage::parse(&self.server, &self.server.check("SCAN", reply)?)).transpose()
     }
 
     /// Pairs the unmeasured keys of a scan with their `sizes`, and lets the wanted keys of the next `page` take their place.
@@ -111,4 +157,8 @@ impl KeyScanner {
         let keys_per_batch = if self.room.has_limit() { 1 } else { 10 };
         Ok(vec![self.room.choose_batch_bytes() / keys_per_batch; names.len()])
     }
+}
+
+fn list_names(keys: &[Listed]) -> Vec<&[u8]> {
+    keys.iter().map(|(name, _)| &name[..]).collect()
 }
