@@ -54,7 +54,8 @@ impl Votes {
         Self::from_nodes(view, view.voting_members().filter(|voter| is_reached_by(voter, &observers)))
     }
 
-    /// The votes that a replica can request now. A primary that has just returned votes although it is still flagged.
+    /// The votes that a replica can request now. A primary that has just returned votes although it is still flagged. A primary that has
+    /// deleted its slots from its own node table does not vote, although its peers still wait for that vote.
     pub fn for_replica(view: &ClusterView, replica: &Member) -> Self {
         let has_returned = |voter: &&Member| {
             voter.row_of(replica.id).is_some_and(|row| !row.is_flagged())
@@ -69,7 +70,7 @@ impl Votes {
             others.filter_map(|row| view.member(row.id)).filter(has_returned).map(|voter| voter.id),
         );
         votes.add(view, returned);
-        votes
+        votes.without(|id| view.member(id).is_some_and(|voter| voter.is_up() && !voter.owns_slots()))
     }
 
     /// Adds the votes of the voting primaries among these nodes.

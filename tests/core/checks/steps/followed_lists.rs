@@ -138,6 +138,9 @@ fn lists_repair_the_hard_states() {
         watched(HiddenSuccessor, [Stopped, Works, Works], Works, Files::Aof),
         // A restart hides which primary has won a split brain.
         unwatched(SplitBrain, [Frozen, Stopped, Stopped], Stopped, Files::None),
+        // An election would wait for a primary that does not vote.
+        watched(VoterLostItsSlots, [Dead, Works, Dead], Works, Files::Aof),
+        unwatched(VoterLostItsSlots, [Stopped, Works, Works], Works, Files::None),
         // An old hold would keep a new replica empty.
         watched(RestartedAndHeld, [Frozen, Dead, Dead], Works, Files::Aof),
     ]);

@@ -69,7 +69,7 @@ fn run_part(world: &mut World, operation: &Operation, view: &ClusterView) -> Out
         Operation::Hold(call) => world.servers[find(&call.node)].has_hold = true,
         Operation::Release(call) => world.servers[find(&call.node)].has_hold = false,
         Operation::Rejoin(call) => rejoin(world, call, view),
-        Operation::Promote(call) => promote(world, call, view),
+        Operation::Promote(call) => return promote(world, call, view),
         Operation::Assign(call) => assign(world, call),
         Operation::Set(call) => {
             let is_named = |server: &&mut Server| {
@@ -182,21 +182,25 @@ fn rejoin(world: &mut World, call: &Rejoin, view: &ClusterView) {
     }
 }
 
-fn promote(world: &mut World, call: &Promote, view: &ClusterView) {
+fn promote(world: &mut World, call: &Promote, view: &ClusterView) -> Outcome {
     let find_id = |name: &String| find_node(view, name).unwrap().id;
     let request = call.to_request(call.replaces.as_ref().map(find_id));
     // An accepted call without a plan has nothing left to do.
-    let Ok(plan) = promote::decide(view, find_id(&call.node), &request) else { return };
+    let Ok(plan) = promote::decide(view, find_id(&call.node), &request) else { return Ok(()) };
 
     let id = find(&call.node);
     let primary = find(&plan.terms.primary.to_string());
     if world.servers[id].primary().is_some_and(|own| own != primary) {
         world.servers[id].follow(primary);
     }
+    if plan.terms.method != Method::Takeover && !world.has_votes(id) {
+        return Err(Failure::Refused("The election gets no majority.".to_owned()));
+    }
     if plan.terms.method == Method::Handover {
         world.servers[primary].follow(id);
     }
     world.promote(id);
+    Ok(())
 }
 
 fn assign(world: &mut World, call: &Assign) {

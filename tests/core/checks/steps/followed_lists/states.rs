@@ -51,6 +51,8 @@ pub(super) enum Event {
     Chain,
     ChainLostItsSlots,
     SlotLeftOpen,
+    /// The primary of the second shard has deleted its slots only from its own table. Its peers wait for its vote, and it gives none.
+    VoterLostItsSlots,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -94,6 +96,7 @@ pub(super) fn list_states() -> Vec<State> {
         Chain,
         ChainLostItsSlots,
         SlotLeftOpen,
+        VoterLostItsSlots,
     ];
     let faults = [Works, Stopped, Frozen, CutOff, Unreachable, Dead];
     let files = [Files::None, Files::Rdb, Files::Aof, Files::RdbOnFullDisks];
@@ -205,6 +208,10 @@ impl Scene {
             Event::Chain | Event::ChainLostItsSlots => {
                 self.world.servers[R1B].follow(R1);
                 self.wait(2);
+            }
+            Event::VoterLostItsSlots => {
+                self.world.servers[M2].table.remove_owner(M2);
+                self.wait(1);
             }
             Event::SlotLeftOpen => {
                 self.world.servers[M1].open_slot = Some(M3);

@@ -141,6 +141,13 @@ impl World {
         voters.iter().filter(|voter| self.reaches(id, **voter)).count() * 2 > voters.len()
     }
 
+    /// Whether a majority of the primaries votes for a replica. A primary votes only if its own table gives it slots.
+    pub(super) fn has_votes(&self, id: Id) -> bool {
+        let primaries = BTreeSet::from_iter(self.servers[id].table.owners.into_iter().flatten());
+        let votes = |voter: Id| self.reaches(id, voter) && !self.servers[voter].own_ranges().is_empty();
+        primaries.iter().filter(|voter| votes(**voter)).count() * 2 > primaries.len()
+    }
+
     /// Whether a replica has asked for a full sync, which its primary holds back.
     pub(super) fn is_held(&self, id: Id) -> bool {
         let replica = &self.servers[id];
@@ -225,7 +232,7 @@ impl World {
                 };
                 let has_failed = replica.table.rows[primary].is_failed && !self.reaches(replica.id, primary);
                 let has_slots = !replica.table.list_ranges(primary).is_empty();
-                let has_votes = replica.is_connected() && self.has_majority(replica.id);
+                let has_votes = replica.is_connected() && self.has_votes(replica.id);
                 replica.primary() == Some(primary) && is_recent && has_failed && has_slots && has_votes
             };
 
