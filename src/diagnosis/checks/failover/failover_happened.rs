@@ -269,6 +269,11 @@ fn choose_steps(context: &Context<'_>, mut finding: Finding, failover: &Failover
     let has_kept_replying = has_replied && old.is_none_or(Member::is_up);
     let is_explained = !has_kept_replying && find_explaining_stall(context, failover).is_some();
 
+    // `node_failed` has the same steps for the old primary, so a person gets only one list.
+    if old.is_some_and(|old| !old.is_up() && old.has_its_address()) {
+        finding = finding.with_repair_by("node_failed", old);
+    }
+
     let situation = if has_kept_replying { "old_primary_kept_replying" } else { "old_primary_did_not_reply" };
     let is_old_gone = old.is_none_or(|old| !old.is_up() && !old.has_its_address());
     finding

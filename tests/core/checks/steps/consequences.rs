@@ -90,6 +90,18 @@ fn replaced_primary_has_one_list_of_steps_without_shard_ids() {
 }
 
 #[test]
+fn watched_failover_has_one_list_of_steps_while_the_old_primary_is_away() {
+    let failed_over = healthy().promote("r1").seen_by_all("m1", FailureFlag::Fail);
+
+    for after in [failed_over.clone().kill("m1"), failed_over.black_hole("m1")] {
+        let checked = analyze_second(&healthy(), &after);
+
+        assert!(!checked.findings("failover_happened").is_empty());
+        assert_eq!(list_checks_with_steps(&checked), ["node_failed"]);
+    }
+}
+
+#[test]
 fn owner_of_uncovered_slots_is_not_started_by_the_steps_for_its_missing_reply() {
     let suspected = healthy().kill("m1").seen_by_all("m1", FailureFlag::Pfail);
 
