@@ -123,6 +123,7 @@ fn lists_repair_the_hard_states() {
         unwatched(ChainLostItsSlots, [Stopped, Frozen, Dead], Works, Files::None),
         // A replica has keys of slots that its shard has lost.
         unwatched(SlotsGivenAway, [Frozen, CutOff, Works], Works, Files::RdbOnFullDisks),
+        watched(SlotsGivenAway, [Stopped, Frozen, Works], Works, Files::Rdb),
         unwatched(SomeSlotsUnassigned, [Stopped, CutOff, Stopped], Stopped, Files::Aof),
         // A full disk is needed for a save, a return or the next write.
         watched(SplitBrain, [Unreachable, Dead, Dead], Works, Files::RdbOnFullDisks),

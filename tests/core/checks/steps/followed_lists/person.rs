@@ -303,8 +303,7 @@ impl Person {
     fn act(&mut self, action: &str, nodes: &[Id]) {
         let world = &mut self.scene.world;
         for &id in nodes {
-            let follows_primary =
-                world.servers[id].primary().is_none_or(|it| world.servers[it].primary().is_none());
+            let gets_deletions = world.gets_deletions_on_return(id);
             let server = &mut world.servers[id];
             if server.is_dead() {
                 self.has_met_dead_host |= action != "keep_stopped";
@@ -332,7 +331,7 @@ impl Person {
                     world.copied.extend(server.list_filed_writes());
                 }
                 // A frozen process cannot save, and applies the deletions of its primary when it continues. The runbook states that limit.
-                "save_on_host" if server.process == Process::Frozen && follows_primary => {
+                "save_on_host" if server.process == Process::Frozen && gets_deletions => {
                     world.copied.extend(&server.memory);
                 }
                 _ => {}

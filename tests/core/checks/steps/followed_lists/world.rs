@@ -155,6 +155,14 @@ impl World {
         replica.link != Link::Up && replica.primary().is_some_and(is_holding)
     }
 
+    /// Whether a server applies the deletions of its shard when it returns, despite a hold. That is so unless its primary has become the
+    /// replica of a server with another history, because only a full sync can be held back.
+    pub(super) fn gets_deletions_on_return(&self, id: Id) -> bool {
+        let server = &self.servers[id];
+        let successor = server.primary().and_then(|primary| self.servers[primary].primary());
+        successor.is_none_or(|successor| self.servers[successor].can_continue(server.position))
+    }
+
     /// The writes that no server and no copy has.
     pub(super) fn list_lost_writes(&self) -> Vec<Write> {
         let kept = BTreeSet::from_iter(self.servers.iter().flat_map(Server::list_writes));
