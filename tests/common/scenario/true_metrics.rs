@@ -68,7 +68,11 @@ impl MetricJudge {
 
         let is_of_cluster = |name: &str| !name.starts_with("node_") && !name.starts_with("stream_");
         for metric in all_metrics().filter(|it| it.kind == MetricKind::Counter && is_of_cluster(it.name)) {
-            let now = read_metric(result, metric.name, None).unwrap();
+            let Some(now) = read_metric(result, metric.name, None) else {
+                // The errors are unknown while no node reports them.
+                assert_eq!(metric.name, "request_errors_total");
+                continue;
+            };
             let before = self.counters.insert(metric.name, now);
             assert!(before.is_none_or(|before| before <= now), "{} has fallen to {now}", metric.name);
         }
