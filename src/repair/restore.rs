@@ -20,7 +20,7 @@ use super::keys::missing::{count_missing_in_file, count_missing_on_server, descr
 use super::keys::restorer::{Restorer, Tally};
 use super::keys::scanner::KeyScanner;
 use super::session::{Session, read_state};
-use if_lost::{Selection, require_no_doubt, select_empty_owners, select_lost_slots};
+use if_lost::{Selection, is_kept_by_all_owners, require_no_doubt, select_empty_owners, select_lost_slots};
 use merge::{describe_merge, find_foreign_origin};
 use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_view::ClusterView;
@@ -40,6 +40,10 @@ use rce_polling::system_clock::wall_time;
 /// The message for a person who wants to restore a file that no step has written.
 const NO_FILE: &str = "there is no such file. To restore from a copied data directory, load it into a temporary server, and give the \
     HOST:PORT of that server in place of the file.";
+
+/// The caution for a file whose shard has lost nothing. The restore is not refused, because it may undo an unwanted delete.
+const NOTHING_LOST: &str = "The cluster has got all writes up to this save, and has not lost its keys in a restart or a flush since. \
+    Restore only to undo deletes or evictions.";
 
 /// The most huge keys that an announcement names.
 const NAMED_KEYS: usize = 5;
@@ -199,6 +203,9 @@ async fn confirm_file(session: &mut Session, name: &str, contents: &Contents) ->
 
     let age = format_seconds(wall_time().seconds_since(origin.saved_at()).max(0.0).round());
     let mut announcement = Announcement::new(format!("{summary} They were saved from {origin}, {age} ago."));
+    if is_kept_by_all_owners(session, contents) {
+        announcement = announcement.caution(NOTHING_LOST);
+    }
     if find_foreign_origin(session, contents).is_some() {
         let merge = describe_merge(session, origin, &contents.list_own_slots()).await;
         if merge.is_none() {

@@ -61,6 +61,14 @@ pub(super) async fn select_lost_slots(session: &mut Session, contents: &Contents
     Ok(selection)
 }
 
+/// Whether the servers prove that no owner of the saved keys has lost its dataset since the save.
+pub(super) fn is_kept_by_all_owners(session: &Session, contents: &Contents) -> bool {
+    let Some(origin) = &contents.origin else { return false };
+
+    let keepers = session.view.owners().filter(|owner| origin.is_kept_by(owner));
+    contents.is_complete && contents.slots.is_subset(&SlotSet::union_of(keepers.map(|owner| &owner.slots)))
+}
+
 /// Selects the slots whose owner has no keys. That is the only sign of a loss if a source does not state its origin.
 pub(super) fn select_empty_owners(session: &Session, slots: &SlotSet) -> Selection {
     let mut empty = Vec::new();

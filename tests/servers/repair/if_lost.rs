@@ -3,6 +3,8 @@
 use super::harness::{Client, Fault, Operator, await_info, boot, count_keys, cut_link, write_keys};
 use crate::common::real_servers::{Cluster, Standalone, await_that};
 
+const NOTHING_LOST: &str = "Restore only to undo deletes or evictions.";
+
 fn delete_keys(node: &str, tag: &str, count: usize) {
     let names = Vec::from_iter((1..=count).map(|number| format!("{{{tag}}}{number}")));
     Client::new(node).send(format!("DEL {}", names.join(" ")));
@@ -36,9 +38,10 @@ fn deletes_of_clients_are_no_loss() {
     operator.run(&format!("restore keys {node} --if-lost --yes")).expect(0, "No key is restored");
     assert_eq!(count_keys(&cluster, replica), 1000);
 
-    operator
+    let printed = operator
         .run(&format!("restore keys {node} --yes"))
         .expect(0, "saved values of the unchanged keys may differ");
+    assert!(printed.contains(NOTHING_LOST), "{printed}");
 }
 
 #[test]
@@ -57,6 +60,8 @@ fn flush_since_the_save_is_named_and_restored() {
         operator.run_with_input(&call, "keys").expect(0, "No key is restored");
 
         client.send("FLUSHALL");
+        let plan = operator.run(&format!("restore keys {node} --dry-run")).expect(0, "is complete");
+        assert!(!plan.contains(NOTHING_LOST), "{plan}");
         operator.run_with_input(&call, "keys").expect(0, "was flushed");
         assert_eq!(count_keys(&cluster, node), 101);
     }
