@@ -2,18 +2,20 @@
 
 #![allow(clippy::disallowed_methods, reason = "part of the shell: waits between two polls")]
 
+use std::io::IsTerminal;
 use std::time::Duration;
 
 use super::check::{create_pollers, poll_all};
 use super::cli_password;
 use super::maintenance::{MaintenanceError, Output};
-use super::output::format_json;
+use super::output::{format_json, print_error};
 use crate::cli::{PlanDrain, PlanRebalance, ReportFormat};
 use rce_analysis::maintenance::ok_to_stop::Answer;
 use rce_analysis::maintenance::slot_moves::{Goal, MovePlan, SlotStatistics, plan_moves};
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, explain_missing_cluster};
+use rce_cluster::model::formats::format_seconds;
 use rce_diagnosis::checks::Context;
 use rce_diagnosis::operations::node_selection::{NodeNames, select_nodes};
 use rce_output::status::move_plan;
@@ -32,6 +34,7 @@ type PlanResult = Result<MovePlan, String>;
 
 /// Plans how to even out the primaries of every configured cluster.
 pub async fn plan_rebalance(config: &Config, command: &PlanRebalance) -> Output {
+    announce_measurement(config.poll.interval);
     let clusters = config.clusters.iter().zip(create_pollers(config));
     let plans = clusters.map(async |(cluster, mut poller)| {
         let (result, statistics) = measure(&mut poller, config.poll.interval).await;
@@ -60,6 +63,7 @@ pub async fn plan_drain(config: &Config, command: &PlanDrain) -> Result<Output, 
             continue;
         }
 
+        announce_measurement(config.poll.interval);
         let (result, statistics) = measure(&mut poller, config.poll.interval).await;
         let plan = find_primary(&result.view, &names)
             .and_then(|id| plan_for_cluster(cluster, &result, statistics, Goal::Drain(id)));
@@ -70,6 +74,16 @@ pub async fn plan_drain(config: &Config, command: &PlanDrain) -> Result<Output, 
         return Ok(print_plans(&silent, command.format));
     }
     Err(MaintenanceError::UnknownNodes(format!("node {}", command.node)))
+}
+
+/// Shows a person at a terminal why the plan takes a moment. Programs get only the plan.
+fn announce_measurement(interval: Duration) {
+    if std::io::stdout().is_terminal() {
+        print_error(&format!(
+            "Measuring the load of the slots for {} ...",
+            format_seconds(interval.as_secs_f64())
+        ));
+    }
 }
 
 /// The one primary with this name.

@@ -139,6 +139,21 @@ fn terminal_gets_the_first_poll_before_the_second_one_begins() {
 }
 
 #[test]
+fn plans_show_only_on_a_terminal_that_they_measure() {
+    let served = Served::start(Cluster::healthy(3, 1));
+    let seed = served.seed("m1");
+
+    for plan in ["rebalance".to_owned(), format!("drain {seed}")] {
+        let line = format!("'{PROGRAM}' plan {plan} {seed} --poll.interval 1s 2>&1");
+        let (_, screen) = run("script", &["-qec", &line, "/dev/null"]);
+        let (_, piped) = run("sh", &["-c", &line]);
+
+        assert!(screen.starts_with("Measuring the load of the slots for 1 s ...\n"), "{screen}");
+        assert!(piped.starts_with("default: "), "{piped}");
+    }
+}
+
+#[test]
 fn pipe_and_json_get_only_the_final_report() {
     let arguments = format!("localhost:{} --poll.interval 1s", free_port());
 
