@@ -118,10 +118,15 @@ fn emit_errors(result: &PollResult, member: &Member, emit: &mut EmitSample<'_>) 
     emit_by_error_code(totals, emit);
 }
 
+/// Emits the errors of the cluster, unless its servers do not count errors. The counter keeps its values while no node replies.
 fn emit_errors_of_cluster(result: &PollResult, emit: &mut EmitSample<'_>) {
-    if result.view.members.iter().any(counts_errors) {
-        emit_by_error_code(result.history.request_errors.iter().map(|(code, total)| (*code, *total)), emit);
+    let members = &result.view.members;
+    let has_reply = members.iter().any(|member| member.info().is_some());
+    if has_reply && !members.iter().any(counts_errors) {
+        return;
     }
+
+    emit_by_error_code(result.history.request_errors.iter().map(|(code, total)| (*code, *total)), emit);
 }
 
 /// Whether a node has replied with its errors by code. Without them, failed requests are not known.

@@ -69,7 +69,7 @@ impl MetricJudge {
         let is_of_cluster = |name: &str| !name.starts_with("node_") && !name.starts_with("stream_");
         for metric in all_metrics().filter(|it| it.kind == MetricKind::Counter && is_of_cluster(it.name)) {
             let Some(now) = read_metric(result, metric.name, None) else {
-                // The errors are unknown while no node reports them.
+                // Some servers do not count their errors.
                 assert_eq!(metric.name, "request_errors_total");
                 continue;
             };

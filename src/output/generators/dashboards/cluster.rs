@@ -310,7 +310,7 @@ fn list_load() -> Vec<Panel> {
                 "Failed requests and refused logins of applications per second. The errors of the \
                  exporter, redirects and other errors of normal operation are left out.",
             )
-            .series("{{error}}", burst_rate("error", "@request_errors_total"))
+            .series("{{error}}", burst_rate("error", "@request_errors_total") + IF_SEEN)
             .runbooks(&["requests_failing"])
             .if_empty("No errors known"),
         start_response_time().nodes(peak(NODE, "@node_response_seconds")).series_as(

@@ -20,7 +20,8 @@ const ABOUT_EXPORTER: &str = "up poll_timestamp_seconds poll_duration_seconds no
     limit node_finding_start_timestamp_seconds problem_start_timestamp_seconds shard_alias_timestamp_seconds verdict view_rank";
 
 /// The totals of the events that the exporter has seen.
-const TOTALS: &str = "failovers_total topology_changes_total migration_moved_keys_total migration_moved_bytes_total slots_unserved_seconds_total";
+const TOTALS: &str = "failovers_total topology_changes_total migration_moved_keys_total migration_moved_bytes_total \
+    request_errors_total slots_unserved_seconds_total";
 
 const LAST_KNOWN: &str =
     "current_epoch node_name_info nodes_known primaries quorum_size replicas shards voting_primaries";
