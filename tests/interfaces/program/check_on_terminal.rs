@@ -143,7 +143,7 @@ fn plans_show_only_on_a_terminal_that_they_measure() {
     let served = Served::start(Cluster::healthy(3, 1));
     let seed = served.seed("m1");
 
-    for plan in ["rebalance".to_owned(), format!("drain {seed}")] {
+    for plan in ["rebalance".to_owned(), format!("drain {}", served.label("m1"))] {
         let line = format!("'{PROGRAM}' plan {plan} {seed} --poll.interval 1s 2>&1");
         let (_, screen) = run("script", &["-qec", &line, "/dev/null"]);
         let (_, piped) = run("sh", &["-c", &line]);
