@@ -119,7 +119,9 @@ impl Session {
 
         let mut names = call.seeds.iter().chain(call.operation.list_nodes());
         if !names.any(|name| find_node(&self.view, name).is_ok_and(Member::is_up)) {
+            // If no node replies now, a primary that replied at the start is the best guess for later.
             let entry = self.view.any_replying_member().filter(|node| node.is_up());
+            let entry = entry.or_else(|| self.first_view.owners().find(|owner| owner.is_up()));
             call.seeds.extend(entry.and_then(|node| self.write_address(node)));
         }
 

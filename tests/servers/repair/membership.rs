@@ -108,9 +108,14 @@ fn replica_that_crashes_just_after_its_reset_takes_no_slots() {
     let running = operator.start(&format!("resync {replica} --yes"));
     while format!("{:?}", watcher.send("ROLE")).contains("slave") {}
     cluster.kill(replica);
+    let printed = running.wait().expect(1, "Way forward");
     cluster.start(replica);
 
-    let printed = running.wait().expect(1, "Way forward");
+    // The run could not send its last commands, so it asks the person to send them when the node replies.
+    let left = printed.split_once("Temporary changes are left.").map_or("", |(_, rest)| rest);
+    for (_, command) in left.lines().filter_map(|line| line.split_once(&format!("{replica}> "))) {
+        await_that(command, || cluster.cli(replica, &Vec::from_iter(command.split(' '))) == "OK");
+    }
     operator.follow_way_forward(&printed);
     assert_eq!([primary, replica].map(|node| count_keys(&cluster, node)), [40, 40]);
     assert_eq!(cluster.myself(primary)[2], "myself,master");
