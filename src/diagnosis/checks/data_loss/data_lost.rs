@@ -314,6 +314,7 @@ fn build_move_finding(context: &Context<'_>, loss: &MovedLoss) -> Finding {
     let silent = Vec::from_iter(copies.iter().copied().filter(|member| !member.is_up()));
     let (rescued, away): (Vec<&Member>, Vec<_>) =
         silent.iter().partition(|node| heir.is_some() && !view.is_stopped(node));
+    let rescuer = if rescued.is_empty() { None } else { heir };
 
     Finding::new(Subject { shard: Some(old_shard.clone()), ..Subject::nodes([old_label]) }, headline)
         .with_details(details)
@@ -326,7 +327,7 @@ fn build_move_finding(context: &Context<'_>, loss: &MovedLoss) -> Finding {
         .guarding_last_copy()
         .with_nodes(role::REPLICA, copies.iter().copied().filter(|member| member.is_up()))
         .with_nodes(role::SILENT, silent)
-        .with_nodes("HEIR", heir.filter(|_| !rescued.is_empty()))
+        .with_nodes("HEIR", rescuer)
         .with_nodes(role::RESCUED, rescued)
         .with_nodes("AWAY", away)
         .with_nodes(role::EMPTIED, emptied)
