@@ -55,7 +55,6 @@ FINDING_OPTIONS = (  # of each line of findings.txt, unless it sets others
     "server=redis-7.0 persistence=none login=password exporter=scenario patience=60 "
     "migration_slow_seconds=2s migration_stalled_seconds=4s migration_idle_seconds=4s"
 )
-DEFRAGMENTING = "redis-7.2"  # only conda-forge has this server
 ALIASES = dict(first="faults", second="situations", third="operations")
 ORDINARY = "ordinary"  # begins the name of the scenarios that are counted apart
 
@@ -421,10 +420,6 @@ def main() -> bool:
     plans = map(parse_record, args.read) if args.read else [plan for name in SUITES for plan in list_plans(name, args)]
     if not (selected := [plan for plan in plans if is_selected(plan, args)]):
         parser.error("the filters select no run")
-    if not args.read and not lab.has_server(DEFRAGMENTING):
-        for plan in [plan for plan in selected if plan["server"] == DEFRAGMENTING]:
-            print(f"skipped {name_scenario(plan)}: this machine lacks {DEFRAGMENTING}, which needs micromamba")
-            selected.remove(plan)
     records, run_plan = [], functools.partial(run, args.binary, args.fewer_controls)
     gap = LATE_GAP if "late" in args.suite else 1
     with open(args.out, "a") as out:

@@ -13,9 +13,9 @@ from pathlib import Path
 
 from day import judge, record, report
 from lab import UNSHARE
+from witness import SERVERS
 
 HERE = Path(__file__).resolve().parent
-SERVERS = ["redis-7.0", "redis-8.6", "redis-8.8", "valkey-9"]
 SHORTEST_MINUTES = 8
 EXIT_CODES = {"SILENT": 0, "NOISY": 1, "VOID": 3}
 

@@ -76,10 +76,6 @@ def find_program(server: str, program: str = "server") -> str:
     return run(SERVERS_SCRIPT, "path", server, program)
 
 
-def has_server(server: str) -> bool:
-    return subprocess.run([SERVERS_SCRIPT, "path", server], capture_output=True, check=False).returncode == 0
-
-
 def background(function: Callable[..., object], *args: object) -> threading.Thread:
     thread = threading.Thread(target=function, args=args, daemon=True)
     thread.start()

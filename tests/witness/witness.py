@@ -21,7 +21,7 @@ from lab import PERSISTENCE, UNSHARE, Json
 from limits import add_limit
 
 HERE = pathlib.Path(__file__).resolve().parent
-SERVERS = ["redis-7.0", "redis-8.6", "valkey-9"]
+SERVERS = ["redis-7.0", "redis-8.8", "valkey-9"]
 TRAFFIC_CHOICES = ["steady"] * 5 + ["rising", "rising", "falling", "falling", "absent"]
 
 

@@ -15,7 +15,6 @@ from witness_run import numbers
 SETTINGS = {"maxmemory": "16mb", "maxmemory-policy": "allkeys-lru", "repl-backlog-size": "1mb", "cluster-node-timeout": "15000"}
 ACL_HEADINGS = {
     "redis-7.0": "Redis 7.0",
-    "redis-8.6": "Redis 8.2 and later",
     "redis-8.8": "Redis 8.2 and later",
     "valkey-9": "Valkey 9",
 }
