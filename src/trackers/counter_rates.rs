@@ -105,7 +105,7 @@ fn read_counter(snapshot: &NodeSnapshot, counter: Counter) -> Option<u64> {
         Counter::EvictedClients => {
             Some(snapshot.info.as_ref().ok()?.unsigned("evicted_clients").unwrap_or(0))
         }
-        // Servers before 7.2 do not count these closed connections.
+        // Servers before Redis 7.4 and Valkey 8.0 do not count these closed connections.
         Counter::BufferDisconnections => {
             let fields =
                 ["client_output_buffer_limit_disconnections", "client_query_buffer_limit_disconnections"];
