@@ -27,13 +27,8 @@ const READ_BY_RULES: &[&str] = &[
     "rediscluster_unreachable_together",
     "rediscluster_up",
     "rediscluster_view_rank",
-    // The rules of 0.11.0 read this metric.
-    "rediscluster_node_memory_evicting",
     // Only rules that users write read this metric.
     "rediscluster_check_firing",
-    // Only the rules of 0.11.0 read these two metrics.
-    "rediscluster_node_memory_limit_bytes",
-    "rediscluster_node_memory_used_bytes",
     // No rule reads the following metrics. They are in this set so that the dashboards show the verdict and the problems as early as
     // the alerts do.
     "rediscluster_node_finding_start_timestamp_seconds",

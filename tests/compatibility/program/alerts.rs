@@ -95,10 +95,7 @@ fn released_alerts_fire_with_the_same_labels() {
     let rules_now = Path::new(env!("CARGO_MANIFEST_DIR")).join("alerts");
 
     let version = previous_release();
-    let mut released = facts_of_rules(&version);
-    // This alert of 0.11.0 named a wrong time, and repeated `full_within_hours`.
-    released.retain(|fact| !fact.starts_with("RedisClusterMemoryFullSoon "));
-    assert_kept(&version, &released, &facts_of_rules(&rules_now));
+    assert_kept(&version, &facts_of_rules(&version), &facts_of_rules(&rules_now));
 
     let alerts = read(&version.join("alerts.txt"));
     let labels = alerts.lines().map(|alert| alert.split_once(", ").unwrap().1);

@@ -178,7 +178,7 @@ fn file_of_version_0_6_0_is_restored_into_any_cluster() {
 #[test]
 fn released_files_with_an_origin_are_restored_into_an_empty_cluster() {
     skip_without_server!();
-    for version in ["0.7.0", "0.8.0", "0.9.0", "0.10.0", "0.11.0"] {
+    for version in ["0.7.0", "0.8.0", "0.9.0", "0.10.0", "0.11.0", "0.12.0"] {
         let cluster = boot(Cluster::of(3, 0));
         let file = format!("{}/tests/released/{version}/keys.resp", env!("CARGO_MANIFEST_DIR"));
 

@@ -225,7 +225,7 @@ fn released_file_of_another_cluster_does_not_pass_as_no_loss() {
     skip_without_server!();
     let cluster = boot(Cluster::of(3, 0));
 
-    for version in ["0.7.0", "0.8.0", "0.9.0", "0.10.0", "0.11.0"] {
+    for version in ["0.7.0", "0.8.0", "0.9.0", "0.10.0", "0.11.0", "0.12.0"] {
         let call = format!("restore {} {} --if-lost --yes", find_released_file(version), cluster.primary(0));
         Operator::new().run(&call).expect(1, "still lacks 4 keys");
     }

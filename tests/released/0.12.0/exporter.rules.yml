@@ -1,4 +1,4 @@
-# Alerts about the exporter itself, keys lost in its absence, and memory that will be full soon. They work with any name of the scrape job.
+# Alerts about the exporter itself, and about keys lost in its absence. They work with any name of the scrape job.
 #
 # The exporter cannot decide these alerts: they are about its absence, about several exporters, or about the time before it started.
 #
@@ -202,39 +202,6 @@ groups:
             {{- or (first . | label `exporter_url`) (first . | label `instance` | print `http://`) }}{{ end }}/clusters/
             {{- urlquery $labels.redis_cluster | reReplaceAll `[+]` `%20` }}
 
-      # Condition: At its present growth, a node that evicts nothing reaches its memory limit.
-      # Default limits: within 4 hours, if 0.5 of the memory is used already.
-      # Hold: 15m, set by `for` below.
-      # Metrics: rediscluster_node_memory_used_bytes, rediscluster_node_memory_limit_bytes.
-      - alert: RedisClusterMemoryFullSoon
-        # The trend of the last hour, and that of its last quarter, so that a load that has ended does not count. The subqueries go on
-        # through failed scrapes and with another exporter. It does not begin while the exporter's own alert tells the same.
-        expr: |
-          (predict_linear(max by (redis_cluster, redis_node) (rediscluster_node_memory_used_bytes)[1h:1m], 4 * 3600)
-              / last_over_time(max by (redis_cluster, redis_node) (rediscluster_node_memory_limit_bytes)[5m:1m]) > 1
-            and predict_linear(max by (redis_cluster, redis_node) (rediscluster_node_memory_used_bytes)[15m:1m], 4 * 3600)
-              > last_over_time(max by (redis_cluster, redis_node) (rediscluster_node_memory_limit_bytes)[5m:1m])
-            and last_over_time(max by (redis_cluster, redis_node) ((1 - rediscluster_node_memory_evicting)
-              * rediscluster_node_memory_used_bytes / rediscluster_node_memory_limit_bytes)[5m:15s]) > 0.5)
-          * on (redis_cluster, redis_node) group_right () group by (redis_cluster, redis_node, redis_shard) (last_over_time(rediscluster_node_info[5m]))
-          * on (redis_cluster) group_left (redis_owner, redis_environment) topk by (redis_cluster) (1,
-            last_over_time(rediscluster_up[5m]) or on (redis_cluster) rediscluster_node_info) ^ 0
-          unless on (redis_cluster, redis_shard) (ALERTS{check=~"memory_exhaustion|full_within_hours",priority!="P3"}
-            unless on (redis_cluster, redis_shard) ALERTS{alertname="RedisClusterMemoryFullSoon",alertstate="firing"})
-        for: 15m
-        labels:
-          priority: P2
-          severity: warning
-        annotations:
-          summary: "Memory full soon: at the current growth, a node reaches its memory limit within 4 hours."
-          description: >-
-            {{ $labels.redis_cluster }}: in 4 hours, {{ $labels.redis_node }} will need {{ humanizePercentage $value }} of its memory limit. This
-            forecast continues the growth of the last hour. First: find out which application
-            writes so much, or raise maxmemory if the host has free memory.
-          runbook_url: >-
-            {{ with query (printf `rediscluster_up{redis_cluster=%q}` $labels.redis_cluster) }}
-            {{- or (first . | label `exporter_url`) (first . | label `instance` | print `http://`) }}{{ end }}/runbooks/memory_exhaustion
-
       # Condition: Polls take longer than their interval.
       # Default limits: 5 polls in 15 minutes.
       # Hold: 15m, set by `for` below.
@@ -298,10 +265,10 @@ groups:
       # Metrics: rediscluster_node_keys.
       - alert: RedisClusterKeysMissing
         # data_lost needs an exporter that saw the keys. This is for nodes that started within the hour, and so did every exporter.
-        # A node is compared with the keys of an hour ago:
+        # A node that is no cache is compared with the keys of an hour ago:
         # 1. at its address, unless it had another one then;
         # 2. of its id; or if id and address are new, of the smallest primary whose address is gone. The primaries together must
-        #    have lost half as many keys without an expiry, which they do not in a reshard or a failover. Not for caches.
+        #    have lost half as many keys without an expiry, which they do not in a reshard or a failover.
         expr: |
           (
             sum without (db) (max by (redis_cluster, redis_node, db) (rediscluster_node_keys or 0 * rediscluster_node_uptime_seconds))
@@ -331,11 +298,12 @@ groups:
                   max by (redis_cluster, redis_node, db) (
                     rediscluster_node_keys - rediscluster_node_keys_expiring or rediscluster_node_keys or 0 * rediscluster_node_uptime_seconds)
                   unless on (redis_cluster, redis_node) rediscluster_node_info{role="replica"}))
-              unless on (redis_cluster, redis_node) (rediscluster_node_info{role="replica"} or rediscluster_node_memory_evicting == 1)
+              unless on (redis_cluster, redis_node) rediscluster_node_info{role="replica"}
           )
             * on (redis_cluster) group_left (redis_owner, redis_environment) topk by (redis_cluster) (1,
               rediscluster_up or on (redis_cluster) rediscluster_node_uptime_seconds) ^ 0
             and on (redis_cluster, redis_node) (rediscluster_node_uptime_seconds < 3600 unless rediscluster_node_loading == 1)
+            unless on (redis_cluster, redis_node) rediscluster_node_memory_cache == 1
             unless on (redis_cluster) rediscluster_slots_observed_seconds_total >= 16384 * 3600
         for: 5m
         labels:

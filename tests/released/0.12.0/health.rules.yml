@@ -32,8 +32,8 @@ groups:
       # Hold: 1m, unless checks.cluster_unreachable.hold is set.
       # Metrics: rediscluster_up, rediscluster_node_ask_error.
       - alert: RedisClusterClusterUnreachable
-        # Not while another exporter reaches the cluster. Those before 0.3 report that only as rediscluster_up. A series that has
-        # ended because its labels have changed does not count, and neither does one that has ended before the cluster was last reached.
+        # Not while another exporter reaches the cluster. A series that has ended because its labels have changed does not count,
+        # and neither does one that has ended before the cluster was last reached.
         # The label together needs all exporters that have the gauge.
         expr: |
           max by (redis_cluster,redis_owner,redis_environment,check,priority,severity) (
@@ -47,8 +47,7 @@ groups:
           unless on (redis_cluster) (
             max without (redis_owner, redis_environment, priority, severity) (last_over_time(rediscluster_alert{check="cluster_unreachable"}[2m])) == 0
             or last_over_time(min by (redis_cluster) (max by (redis_cluster, job, instance) (rediscluster_alert{check="cluster_unreachable"}))[10m:15s]) == 0
-              unless on (redis_cluster) rediscluster_alert{check="cluster_unreachable"} == 1
-            or last_over_time(rediscluster_up[2m]) == 1 and on (instance) last_over_time(rediscluster_exporter_build_info{version=~"0[.][12][.].*"}[2m]))
+              unless on (redis_cluster) rediscluster_alert{check="cluster_unreachable"} == 1)
         labels: { check: cluster_unreachable }
         annotations:
           summary: >-
@@ -268,8 +267,8 @@ groups:
 
       # Condition: rediscluster_check_firing{check="memory_exhaustion"} is 1 in two cases:
       # - A primary is close to its maxmemory, and cannot evict enough keys to make room.
-      # - The nodes on one host together use almost all memory of that host. A maxmemory excuses that only while the RSS stands
-      #   still.
+      # - The nodes on one host together use almost all memory of that host. A maxmemory excuses that up to 95 %, and only while the
+      #   RSS stands still.
       # The threshold for both cases is limits.memory_used_ratio (default 0.8).
       # Default limits: memory_used_ratio 0.8, host_memory_bytes (not set).
       # Hold: 5m, unless checks.memory_exhaustion.hold is set.
@@ -316,6 +315,8 @@ groups:
       # - Slots were assigned to another shard without their keys.
       # It also fires when a former primary has deleted writes that its successor never received, or when a primary restarts from an
       # older snapshot. For FLUSHALL, see keys_flushed.
+      # A node whose maxmemory-policy allows eviction may be a cache, so its loss causes keys_flushed or no alert. The exporter
+      # cannot see a loss that happened before it began to watch the cluster.
       # Default limits: none to configure.
       # Hold: 10s, unless checks.data_lost.hold is set.
       # Metrics: rediscluster_node_keys.
@@ -328,7 +329,7 @@ groups:
 
       # Condition: rediscluster_check_firing{check="shard_overloaded"} is 1. The main thread of a primary is busy almost all of the
       # time: rediscluster_node_busy_ratio is above limits.busy_ratio (default 0.9). In addition, at least half of its replies to
-      # the exporter are much slower than usual.
+      # the exporter take twice as long as usual, and limits.slow_reply_seconds (default 50 ms) longer.
       # Default limits: slow_reply_seconds 50ms, busy_ratio 0.9.
       # Hold: 2m, unless checks.shard_overloaded.hold is set.
       # Metrics: rediscluster_node_busy_ratio, rediscluster_node_response_seconds.
@@ -358,21 +359,6 @@ groups:
   - name: redis-cluster-p2
     rules:
 
-      # Condition: rediscluster_check_firing{check="resync_loop"} is 1, and rediscluster_node_resyncs_full_total rises. By default,
-      # the alert fires at 3 full syncs in one shard within 15 minutes. It also fires if the primary closes a connection because of
-      # its output buffer limit, and a full sync follows at once.
-      # The full syncs of a single restart or failover do not count, and neither do those of backup tools.
-      # Default limits: full_resyncs 3, full_resyncs_window_seconds 15m.
-      # Hold: 0s, unless checks.resync_loop.hold is set.
-      # Metrics: rediscluster_node_resyncs_full_total.
-      - alert: RedisClusterResyncLoop
-        expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="resync_loop"}[40s])
-            or last_over_time((1*rediscluster_alert{check="resync_loop"} or 0*last_over_time(rediscluster_alert{check="resync_loop"}[10m])
-              and on (redis_cluster) rediscluster_alert{check="resync_loop"} == 0)[10m:15s])) == 1
-        labels: { check: resync_loop }
-        annotations: { summary: "Repeated full syncs: the replicas of a shard are rarely ready for a failover.", <<: *shared }
-
       # Condition: rediscluster_check_firing{check="replica_orphaned"} is 1. A replica follows a node that is not a working primary
       # of this cluster. On the status page, fate shows why: that node has failed, is unknown to the cluster, belongs to another
       # cluster, or is a replica itself.
@@ -399,7 +385,7 @@ groups:
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="replica_link_down"}[40s])
             or last_over_time((1*rediscluster_alert{check="replica_link_down"} or 0*last_over_time(rediscluster_alert{check="replica_link_down"}[10m])
               and on (redis_cluster) rediscluster_alert{check="replica_link_down"} == 0)[10m:15s])
-            or ALERTS{check="replica_link_down"} and on (redis_cluster) ALERTS{check=~"slots_uncovered|failover_stalled|address_lost|resync_loop|replica_orphaned"} unless on (redis_cluster) rediscluster_alert{check="replica_link_down"} == 0) == 1
+            or ALERTS{check="replica_link_down"} and on (redis_cluster) ALERTS{check=~"slots_uncovered|failover_stalled|address_lost|replica_orphaned"} unless on (redis_cluster) rediscluster_alert{check="replica_link_down"} == 0) == 1
         labels: { check: replica_link_down }
         annotations: { summary: "Replication link down: a replica gets no new data from its primary.", <<: *shared }
 
@@ -407,6 +393,7 @@ groups:
       # 50 MB behind its primary. Or its lag is more than half of the replication backlog, or of the output buffer that the primary
       # allows for a replica. The check also fires for a replica that cannot use the backlog at all, because its primary has refused
       # PSYNC.
+      # A lag of less than one second of writes is not compared with the backlog or the output buffer.
       # Default limits: replication_lag_critical_bytes 50MB, replication_lag_backlog_ratio 0.5,
       # replication_lag_output_buffer_ratio 0.5.
       # Hold: 1m, unless checks.replication_lag_critical.hold is set.
@@ -416,7 +403,7 @@ groups:
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="replication_lag_critical"}[40s])
             or last_over_time((1*rediscluster_alert{check="replication_lag_critical"} or 0*last_over_time(rediscluster_alert{check="replication_lag_critical"}[10m])
               and on (redis_cluster) rediscluster_alert{check="replication_lag_critical"} == 0)[10m:15s])
-            or ALERTS{check="replication_lag_critical"} and on (redis_cluster) ALERTS{check=~"replica_link_down|resync_loop"} unless on (redis_cluster) rediscluster_alert{check="replication_lag_critical"} == 0) == 1
+            or ALERTS{check="replication_lag_critical"} and on (redis_cluster) ALERTS{check=~"replica_link_down"} unless on (redis_cluster) rediscluster_alert{check="replication_lag_critical"} == 0) == 1
         labels: { check: replication_lag_critical }
         annotations: { summary: "Critical replication lag: if the link breaks, a replica needs a full sync.", <<: *shared }
 
@@ -432,9 +419,23 @@ groups:
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="replication_lag"}[40s])
             or last_over_time((1*rediscluster_alert{check="replication_lag"} or 0*last_over_time(rediscluster_alert{check="replication_lag"}[10m])
               and on (redis_cluster) rediscluster_alert{check="replication_lag"} == 0)[10m:15s])
-            or ALERTS{check="replication_lag"} and on (redis_cluster) ALERTS{check=~"replication_lag_critical|replica_link_down|resync_loop"} unless on (redis_cluster) rediscluster_alert{check="replication_lag"} == 0) == 1
+            or ALERTS{check="replication_lag"} and on (redis_cluster) ALERTS{check=~"replication_lag_critical|replica_link_down"} unless on (redis_cluster) rediscluster_alert{check="replication_lag"} == 0) == 1
         labels: { check: replication_lag }
         annotations: { summary: "Replication lag: reads from a replica are stale, and a failover would lose writes.", <<: *shared }
+
+      # Condition: rediscluster_check_firing{check="resync_loop"} is 1, and rediscluster_node_resyncs_full_total rises. By default,
+      # the alert fires at 3 full syncs in one shard within 15 minutes. It also fires if the primary closes a connection because of
+      # its output buffer limit, and a full sync follows at once.
+      # The full syncs of a single restart or failover do not count, and neither do those of backup tools.
+      # Default limits: full_resyncs 3, full_resyncs_window_seconds 15m.
+      # Hold: 0s, unless checks.resync_loop.hold is set.
+      # Metrics: rediscluster_node_resyncs_full_total.
+      - alert: RedisClusterResyncLoop
+        expr: |
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="resync_loop"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="resync_loop"})[10m:15s])) == 1
+        labels: { check: resync_loop }
+        annotations: { summary: "Repeated full syncs: the replicas of a shard are rarely ready for a failover.", <<: *shared }
 
       # Condition: rediscluster_check_firing{check="node_failed"} is 1. A majority of the primaries flags a node as FAIL, because
       # the node has not replied on the cluster bus within cluster-node-timeout. On the status page, failed_for lists the nodes that
@@ -471,7 +472,8 @@ groups:
         annotations: { summary: "Replicas missing: if the primary fails, its slots may go down and data may be lost.", <<: *shared }
 
       # Condition: rediscluster_check_firing{check="failover_not_ready"} is 1 when a primary has replicas, but none of them could
-      # take over. The finding gives the reason for each replica under replicas.
+      # take over well. A replica is also unfit if it would evict keys or refuse clients as a primary, for example because it uses
+      # more than its maxmemory. The finding gives the reason for each replica under replicas.
       # Default limits: none to configure.
       # Hold: 5m, unless checks.failover_not_ready.hold is set.
       # Metrics: rediscluster_shard_failures_survived.
@@ -482,7 +484,7 @@ groups:
               and on (redis_cluster) rediscluster_alert{check="failover_not_ready"} == 0)[10m:15s])
             or ALERTS{check="failover_not_ready"} and on (redis_cluster) ALERTS{check=~"slots_uncovered|failover_stalled|address_lost|replica_link_down|replicas_missing"} unless on (redis_cluster) rediscluster_alert{check="failover_not_ready"} == 0) == 1
         labels: { check: failover_not_ready }
-        annotations: { summary: "No failover candidate: if the primary of a shard fails now, its slots go down.", <<: *shared }
+        annotations: { summary: "No failover candidate: if the primary of a shard fails now, its slots go down or are served badly.", <<: *shared }
 
       # Condition: rediscluster_check_firing{check="membership_disagrees"} is 1 in each of these cases:
       # - CLUSTER NODES lists different sets of nodes on different nodes.
@@ -589,25 +591,13 @@ groups:
         labels: { check: epoch_collision }
         annotations: { summary: "Epoch collision: two primaries have the same epoch, so neither wins if both claim a slot.", <<: *shared }
 
-      # Condition: rediscluster_check_firing{check="memory_swapping"} is 1 when the resident memory (RSS) of a node is less than
-      # limits.swapping_ratio (default 0.9) of its used memory. The rest is in swap, or was allocated and never written.
-      # Default limits: swapping_ratio 0.9, swapping_used_bytes 1GB.
-      # Hold: 5m, unless checks.memory_swapping.hold is set.
-      # Metrics: rediscluster_node_memory_rss_bytes, rediscluster_node_memory_used_bytes.
-      - alert: RedisClusterMemorySwapping
-        expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="memory_swapping"}[40s])
-            or last_over_time((1*rediscluster_alert{check="memory_swapping"} or 0*last_over_time(rediscluster_alert{check="memory_swapping"}[10m])
-              and on (redis_cluster) rediscluster_alert{check="memory_swapping"} == 0)[10m:15s])) == 1
-        labels: { check: memory_swapping }
-        annotations: { summary: "Memory not resident: a node may be swapping, so that commands wait for the disk.", <<: *shared }
-
       # Condition: rediscluster_check_firing{check="node_slow"} is 1. rediscluster_node_response_seconds shows how long a node takes
       # to reply to the exporter. The alert has five possible reasons:
-      # - A node with clients stalls for 250 ms or more, again and again. rediscluster_node_stalls_total counts the stalls, and
-      #   node_stalled has their fixes.
-      # - Many replies are much slower than usual for this node. If most nodes are slow and their requests have fallen, suspect the
-      #   network.
+      # - A node with clients stalls for 250 ms or more, again and again: at least five times in five minutes, and for
+      #   limits.stalled_ratio (default 0.01) of that time. rediscluster_node_stalls_total counts the stalls, and node_stalled has
+      #   their fixes.
+      # - Of its last 40 replies, limits.slow_replies_ratio (default 0.1) take twice as long as usual, and limits.slow_reply_seconds
+      #   (default 50 ms) longer. If most nodes are slow and their requests have fallen, suspect the network.
       # - Bursts of traffic fill its network link.
       # - The latest reply took longer than limits.node_response_seconds (default 1 s).
       # - The disk is too slow for the AOF. The status page then shows delayed_fsyncs.
@@ -620,7 +610,7 @@ groups:
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="node_slow"}[40s])
             or last_over_time((1*rediscluster_alert{check="node_slow"} or 0*last_over_time(rediscluster_alert{check="node_slow"}[10m])
               and on (redis_cluster) rediscluster_alert{check="node_slow"} == 0)[10m:15s])
-            or ALERTS{check="node_slow"} and on (redis_cluster) ALERTS{check=~"shard_overloaded|memory_swapping"} unless on (redis_cluster) rediscluster_alert{check="node_slow"} == 0) == 1
+            or ALERTS{check="node_slow"} and on (redis_cluster) ALERTS{check=~"shard_overloaded"} unless on (redis_cluster) rediscluster_alert{check="node_slow"} == 0) == 1
         labels: { check: node_slow }
         annotations: { summary: "Slow node: clients wait for its replies.", <<: *shared }
 
@@ -639,6 +629,19 @@ groups:
               and on (redis_cluster) rediscluster_alert{check="fragmentation_high"} == 0)[25m:15s])) == 1
         labels: { check: fragmentation_high }
         annotations: { summary: "High fragmentation: a node uses far more memory than its data needs.", <<: *shared }
+
+      # Condition: rediscluster_check_firing{check="memory_swapping"} is 1 when the resident memory (RSS) of a node is less than
+      # limits.swapping_ratio (default 0.9) of its used memory. The rest is in swap, or was allocated and never written.
+      # A node that uses less than limits.swapping_used_bytes (default 1 GB) is not reported.
+      # Default limits: swapping_ratio 0.9, swapping_used_bytes 1GB.
+      # Hold: 5m, unless checks.memory_swapping.hold is set.
+      # Metrics: rediscluster_node_memory_rss_bytes, rediscluster_node_memory_used_bytes.
+      - alert: RedisClusterMemorySwapping
+        expr: |
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="memory_swapping"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="memory_swapping"})[10m:15s])) == 1
+        labels: { check: memory_swapping }
+        annotations: { summary: "Memory not resident: a node may be swapping, so that commands wait for the disk.", <<: *shared }
 
       # Condition: rediscluster_check_firing{check="eviction_pressure"} is 1 when a primary evicts keys, and the hit rate of its
       # shard has fallen by at least 5 percentage points. The hit rate is the share of reads that find their key, on the primary and
@@ -659,7 +662,8 @@ groups:
 
       # Condition: rediscluster_check_firing{check="migration_stalled"} is 1 when a migration of slots from one primary (the source)
       # to another primary (the target) makes no progress or has failed. A slot is open while a node marks it as migrating or
-      # importing. By default, slots must be open for 15 minutes, and no key may have moved for 5 minutes.
+      # importing. By default, slots must be open for 15 minutes, and no key may have moved for 5 minutes. One minute is enough if
+      # requests get TRYAGAIN. A slot that is open on only one of the two nodes is reported without that wait.
       # Default limits: migration_stalled_seconds 15m, migration_idle_seconds 5m, migration_silent_seconds 1m,
       # migration_failed_seconds 1h.
       # Hold: 0s, unless checks.migration_stalled.hold is set.
@@ -679,6 +683,7 @@ groups:
       # - The target already uses more than limits.migration_target_memory_ratio (default 0.8) of its memory.
       # - The data that is still to come needs more than limits.migration_incoming_ratio (default 0.25) of the free memory of the
       #   target.
+      # In a cache, a target with an allkeys-* policy is not reported, because it evicts keys to make room.
       # Default limits: migration_target_memory_ratio 0.8, migration_incoming_ratio 0.25.
       # Hold: 5m, unless checks.migration_unsafe.hold is set.
       # Metrics: rediscluster_node_memory_used_bytes, rediscluster_node_memory_limit_bytes.
@@ -692,8 +697,9 @@ groups:
       # Condition: rediscluster_check_firing{check="orphaned_keys"} is 1. A primary has orphaned keys: keys in slots that it neither
       # owns nor imports. Usually an interrupted slot migration has left them behind. Before Redis 7.2, a replica also keeps the
       # keys of slots that its primary has lost. It is reported until these keys are restored.
-      # The exporter counts only the keys of the first database. If a node has keys in other databases (Valkey 9), the result of
-      # this check is unknown.
+      # The exporter counts the keys once per poll.sweep_interval (default 5 minutes), and limits.orphaned_keys_confirmations
+      # (default 2) counts in a row must find some. It counts only the keys of the first database. If a node has keys in other
+      # databases (Valkey 9), the result of this check is unknown.
       # Default limits: orphaned_keys_confirmations 2.
       # Hold: 30m, unless checks.orphaned_keys.hold is set.
       # Metrics: rediscluster_finding. Only the status page has the values.
@@ -703,42 +709,6 @@ groups:
             or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="orphaned_keys"})[40m:15s])) == 1
         labels: { check: orphaned_keys }
         annotations: { summary: "Orphaned keys: a node holds keys of slots that it does not own. Clients cannot read them.", <<: *shared }
-
-      # Condition: rediscluster_check_firing{check="failover_traffic_missing"} is 1 when a shard gets far fewer commands after a
-      # failover than before. rediscluster_failover_traffic_ratio is the present rate of commands divided by the earlier rate. The
-      # alert fires while this ratio stays below limits.failover_traffic_ratio (default 0.7). After a handover, the old primary must
-      # also still redirect clients, or have done so until it stopped. Otherwise a job may simply have ended.
-      # The alert ends after an hour, unless the old primary still redirects clients.
-      # Default limits: failover_traffic_ratio 0.7, failover_traffic_seconds 30s.
-      # Hold: 3m, unless checks.failover_traffic_missing.hold is set.
-      # Metrics: rediscluster_failover_traffic_ratio.
-      - alert: RedisClusterFailoverTrafficMissing
-        expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="failover_traffic_missing"}[40s])
-            or last_over_time((1*rediscluster_alert{check="failover_traffic_missing"} or 0*last_over_time(rediscluster_alert{check="failover_traffic_missing"}[10m])
-              and on (redis_cluster) rediscluster_alert{check="failover_traffic_missing"} == 0)[10m:15s])) == 1
-        labels: { check: failover_traffic_missing }
-        annotations: { summary: "Traffic missing after a failover: clients do not use the new primary.", <<: *shared }
-
-      # Condition: rediscluster_check_firing{check="requests_failing"} is 1. With the default limits, the alert has these possible
-      # reasons:
-      # - On one node, 5 % of the requests or 5 % of the scripts fail. rediscluster_node_requests_failed_total rises.
-      # - On one node, half of the calls of a command fail, and that command worked before.
-      # - Applications that could log in before are refused.
-      # - Clients do not follow the redirects of a node, or still use a node that was removed from the cluster.
-      # - Fewer requests succeed than the minimum under expect in the configuration of the exporter.
-      # Default limits: expect (not set), failed_requests_ratio 0.05, failed_command_ratio 0.5, errors_per_second 0.5,
-      # ignored_error_codes [], ignored_error_commands [].
-      # Hold: 2m, unless checks.requests_failing.hold is set.
-      # Metrics: rediscluster_node_requests_failed_total, rediscluster_node_requests_total.
-      - alert: RedisClusterRequestsFailing
-        expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="requests_failing"}[40s])
-            or last_over_time((1*rediscluster_alert{check="requests_failing"} or 0*last_over_time(rediscluster_alert{check="requests_failing"}[10m])
-              and on (redis_cluster) rediscluster_alert{check="requests_failing"} == 0)[10m:15s])
-            or ALERTS{check="requests_failing"} and on (redis_cluster) ALERTS{check=~"commands_refused"} unless on (redis_cluster) rediscluster_alert{check="requests_failing"} == 0) == 1
-        labels: { check: requests_failing }
-        annotations: { summary: "Failing requests: applications get errors, or fewer requests succeed than expected.", <<: *shared }
 
       # Condition: rediscluster_check_firing{check="redirect_storm"} is 1. A node sends more MOVED and ASK replies per second than
       # limits.redirects_per_second (default 100). Redirects do not count just after the node's own shard has failed over or lost
@@ -750,9 +720,7 @@ groups:
       - alert: RedisClusterRedirectStorm
         expr: |
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="redirect_storm"}[40s])
-            or last_over_time((1*rediscluster_alert{check="redirect_storm"} or 0*last_over_time(rediscluster_alert{check="redirect_storm"}[10m])
-              and on (redis_cluster) rediscluster_alert{check="redirect_storm"} == 0)[10m:15s])
-            or ALERTS{check="redirect_storm"} and on (redis_cluster) ALERTS{check=~"failover_traffic_missing|requests_failing"} unless on (redis_cluster) rediscluster_alert{check="redirect_storm"} == 0) == 1
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="redirect_storm"})[10m:15s])) == 1
         labels: { check: redirect_storm }
         annotations: { summary: "Redirect storm: clients send many commands to the wrong node and need a second round trip.", <<: *shared }
 
@@ -782,9 +750,7 @@ groups:
       - alert: RedisClusterClientsNearLimit
         expr: |
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="clients_near_limit"}[40s])
-            or last_over_time((1*rediscluster_alert{check="clients_near_limit"} or 0*last_over_time(rediscluster_alert{check="clients_near_limit"}[10m])
-              and on (redis_cluster) rediscluster_alert{check="clients_near_limit"} == 0)[10m:15s])
-            or ALERTS{check="clients_near_limit"} and on (redis_cluster) ALERTS{check=~"connections_refused"} unless on (redis_cluster) rediscluster_alert{check="clients_near_limit"} == 0) == 1
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="clients_near_limit"})[10m:15s])) == 1
         labels: { check: clients_near_limit }
         annotations: { summary: "Connection limit almost reached: a node will soon reject new clients.", <<: *shared }
 
@@ -808,6 +774,8 @@ groups:
       # Condition: rediscluster_check_firing{check="config_drift"} is 1 when nodes have different values for a setting that affects
       # failover, memory, replication or persistence. It is also 1 when an emergency value has stayed after its outage. That is a
       # value which the steps of another alert have asked for, such as cluster-require-full-coverage no.
+      # Settings that often differ on purpose are not compared, such as save and replica-priority. maxmemory is compared only within
+      # a shard, and appendonly only among the nodes of one role.
       # Default limits: none to configure.
       # Hold: 10m, unless checks.config_drift.hold is set.
       # Metrics: rediscluster_finding. Only the status page has the values.
@@ -905,8 +873,26 @@ groups:
         labels: { check: clients_rejected }
         annotations: { summary: "Clients rejected: a node closes their connections or refuses their reads.", <<: *shared }
 
+      # Condition: rediscluster_check_firing{check="failover_traffic_missing"} is 1 when a shard gets far fewer commands after a
+      # failover than before. rediscluster_failover_traffic_ratio is the present rate of commands divided by the earlier rate. The
+      # alert fires while this ratio stays below limits.failover_traffic_ratio (default 0.7). After a handover, the old primary must
+      # also still redirect clients, or have done so until it stopped. Otherwise a job may simply have ended.
+      # The exporter must have seen at least 20 commands per second on the shard for two minutes before the failover. The alert ends
+      # after an hour, unless the old primary still redirects clients.
+      # Default limits: failover_traffic_ratio 0.7, failover_traffic_seconds 30s.
+      # Hold: 3m, unless checks.failover_traffic_missing.hold is set.
+      # Metrics: rediscluster_failover_traffic_ratio.
+      - alert: RedisClusterFailoverTrafficMissing
+        expr: |
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="failover_traffic_missing"}[40s])
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="failover_traffic_missing"})[10m:15s])) == 1
+        labels: { check: failover_traffic_missing }
+        annotations: { summary: "Traffic missing after a failover: clients do not use the new primary.", <<: *shared }
+
       # Condition: rediscluster_check_firing{check="full_within_hours"} is 1 when the memory or the connections of a node will reach
       # their limit within six hours. The alert also fires when a TLS certificate expires within six hours.
+      # A forecast needs steady growth, 30 minutes of history, and half of the limit in use. With less than two days of history, it
+      # looks at most 100 minutes ahead.
       # Default limits: none to configure.
       # Hold: 10m, unless checks.full_within_hours.hold is set.
       # Metrics: rediscluster_node_full_in_seconds.
@@ -917,10 +903,33 @@ groups:
         labels: { check: full_within_hours }
         annotations: { summary: "Limit reached within hours: a node will refuse writes or connections.", <<: *shared }
 
+      # Condition: rediscluster_check_firing{check="requests_failing"} is 1. With the default limits, the alert has these possible
+      # reasons:
+      # - On one node, 5 % of the requests or 5 % of the scripts fail. rediscluster_node_requests_failed_total rises.
+      # - On one node, half of the calls of a command fail, and that command worked before.
+      # - Applications that could log in before are refused.
+      # - Clients do not follow the redirects of a node, or still use a node that was removed from the cluster.
+      # - Fewer requests succeed than the minimum under expect in the configuration of the exporter.
+      # A share counts only from limits.errors_per_second (default 0.5) on. Errors of normal operation never count, and those that
+      # are older than the exporter cause client_errors instead.
+      # Default limits: expect (not set), failed_requests_ratio 0.05, failed_command_ratio 0.5, errors_per_second 0.5,
+      # ignored_error_codes [], ignored_error_commands [].
+      # Hold: 2m, unless checks.requests_failing.hold is set.
+      # Metrics: rediscluster_node_requests_failed_total, rediscluster_node_requests_total.
+      - alert: RedisClusterRequestsFailing
+        expr: |
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="requests_failing"}[40s])
+            or last_over_time((1*rediscluster_alert{check="requests_failing"} or 0*last_over_time(rediscluster_alert{check="requests_failing"}[10m])
+              and on (redis_cluster) rediscluster_alert{check="requests_failing"} == 0)[10m:15s])
+            or ALERTS{check="requests_failing"} and on (redis_cluster) ALERTS{check=~"commands_refused"} unless on (redis_cluster) rediscluster_alert{check="requests_failing"} == 0) == 1
+        labels: { check: requests_failing }
+        annotations: { summary: "Failing requests: applications get errors, or fewer requests succeed than expected.", <<: *shared }
+
       # Condition: rediscluster_check_firing{check="keys_flushed"} is 1 in two cases:
       # - FLUSHALL or FLUSHDB has removed most keys of a primary within the last limits.flush_recent_seconds (default 15 minutes).
       # - A shard has lost data, and its maxmemory-policy allows eviction. If the data is no cache, follow data_lost.
-      # Keys that expire within ten minutes do not count. Neither do evictable keys of a node that evicts or is nearly full.
+      # Keys that expire within ten minutes do not count. Neither do the keys of a cache. A cache has a maxmemory and an allkeys-*
+      # policy, or a volatile-* policy that it needs because it is nearly full or evicts.
       # The exporter cannot see a flush that happened before it began to watch the cluster.
       # Default limits: flush_recent_seconds 15m.
       # Hold: 10s, unless checks.keys_flushed.hold is set.
@@ -935,6 +944,7 @@ groups:
       # Condition: rediscluster_check_firing{check="node_saturated"} is 1. The main thread of a node is busy almost all of the time:
       # rediscluster_node_busy_ratio is above limits.busy_ratio (default 0.9). The alert names the command or activity that takes
       # most of the time.
+      # A thread that only waits for its disk counts only if the replies are slow, too.
       # Default limits: busy_ratio 0.9.
       # Hold: 5m, unless checks.node_saturated.hold is set.
       # Metrics: rediscluster_node_busy_ratio.
@@ -950,7 +960,8 @@ groups:
     rules:
 
       # Condition: rediscluster_check_firing{check="fragmentation_elevated"} is 1 when the mem_fragmentation_ratio of a node is
-      # above limits.fragmentation_elevated_ratio (default 1.3).
+      # above limits.fragmentation_elevated_ratio (default 1.3). The node must also waste more than limits.fragmentation_bytes
+      # (default 100 MB), and more than limits.fragmentation_used_ratio (default 0.1) of its used memory.
       # This is an early warning for fragmentation_high.
       # Default limits: fragmentation_elevated_ratio 1.3, fragmentation_bytes 100MB, fragmentation_used_ratio 0.1.
       # Hold: 1h, unless checks.fragmentation_elevated.hold is set.
@@ -967,6 +978,8 @@ groups:
       # Condition: rediscluster_check_firing{check="gossip_rate_high"} is 1 when a node sends far more messages over the cluster bus
       # than the number of nodes and cluster-node-timeout explain. It is also 1 when a node sends more than
       # limits.publish_bytes_per_second (default 10 MB) for PUBLISH. Before Valkey 9.1, and on Redis, these bytes are an estimate.
+      # Far more is limits.gossip_factor (default 3) times the expected rate. Above limits.gossip_messages_per_second (default 500),
+      # any rate above the expected one counts. A node is not reported while it takes part in a reshard.
       # Default limits: gossip_factor 3, gossip_messages_per_second 500, gossip_messages_critical_per_second 1000,
       # publish_bytes_per_second 10MB.
       # Hold: 30m, unless checks.gossip_rate_high.hold is set.
@@ -1009,6 +1022,8 @@ groups:
       # Condition: rediscluster_check_firing{check="load_imbalanced"} is 1 when one primary has more memory, keys or commands than
       # the average of all primaries, by more than limits.load_imbalance_ratio. The default is 0.2, which means 20 % above the
       # average.
+      # A small or idle cluster is not reported. Each load counts only if its average is at least 100 MB of data, 100,000 keys, or
+      # 1000 requests of applications per second.
       # If the servers have cluster-slot-stats-enabled, hottest_slots in the finding lists the slots with the most CPU time and
       # network traffic. While no load is measured, it lists the slots with the most keys.
       # Default limits: load_imbalance_ratio 0.2.
@@ -1023,6 +1038,20 @@ groups:
 
       # Condition: rediscluster_check_firing{check="config_risky"} is 1 when a server setting does not fit the load or the size of
       # this cluster. The finding names each setting, and why its value is risky.
+      # maxmemory 0
+      #     is reported if: The nodes of a host use more than half of its memory. Or a node uses more than 1 GB, and
+      #     limits.host_memory_bytes is not set.
+      # repl-backlog-size
+      #     is reported if: It holds less than limits.backlog_write_seconds (default 1 minute) of writes, and the hosts have memory
+      #     for more.
+      # client-output-buffer-limit
+      #     is reported if: A replica would exceed it during a full sync, and the hosts have memory for more.
+      # cluster-node-timeout
+      #     is reported if: It is below 2 s or above 60 s.
+      # min-replicas-to-write
+      #     is reported if: The loss of one replica would stop all writes of a primary.
+      # repl-diskless-sync-delay
+      #     is reported if: It holds back full syncs for five minutes or more.
       # Default limits: backlog_write_seconds 1m, ignored_risky_settings [].
       # Hold: 10m, unless checks.config_risky.hold is set.
       # Metrics: rediscluster_finding. Only the status page has the values.
@@ -1054,6 +1083,8 @@ groups:
       # - a primary and all its replicas, or
       # - at least half of the primaries that own slots. Without these primaries, no majority (quorum) is left to vote for a
       #   failover.
+      # A host is the address that a node announces. An address behind NAT does not count, and neither does a cluster that is all on
+      # loopback. Only Valkey reports zones, and the nodes must be in at least two.
       # Default limits: none to configure.
       # Hold: 1h, unless checks.failure_domain_risk.hold is set.
       # Metrics: rediscluster_shard_domain_failures_survived.
@@ -1177,9 +1208,7 @@ groups:
       - alert: RedisClusterCertExpiring
         expr: |
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="cert_expiring"}[40s])
-            or last_over_time((1*rediscluster_alert{check="cert_expiring"} or 0*last_over_time(rediscluster_alert{check="cert_expiring"}[1h10m])
-              and on (redis_cluster) rediscluster_alert{check="cert_expiring"} == 0)[1h10m:15s])
-            or ALERTS{check="cert_expiring"} and on (redis_cluster) ALERTS{check=~"connections_refused"} unless on (redis_cluster) rediscluster_alert{check="cert_expiring"} == 0) == 1
+            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="cert_expiring"})[1h10m:15s])) == 1
         labels: { check: cert_expiring }
         annotations: { summary: "Certificate expiring: new TLS connections will fail.", <<: *shared }
 
@@ -1204,6 +1233,7 @@ groups:
       # - the CPU time of the main thread
       # - the replication backlog, or the output buffer that a replica needs during a full sync
       # The alert also fires when that output buffer is already too small for the next full sync.
+      # A forecast for a week needs steady growth, three days of history, and half of the limit in use.
       # Default limits: none to configure.
       # Hold: 1h, unless checks.full_within_days.hold is set.
       # Metrics: rediscluster_node_full_in_seconds.
@@ -1217,6 +1247,7 @@ groups:
       # Condition: rediscluster_check_firing{check="client_errors"} is 1 when a node keeps replying with errors, but applications do
       # not seem to be affected. For example, the command has always failed about as often, or a forgotten client logs in with an
       # old password.
+      # A node with fewer errors than limits.errors_per_second (default 0.5) is not reported.
       # Default limits: errors_per_second 0.5, ignored_error_codes [], ignored_error_commands [].
       # Hold: 30m, unless checks.client_errors.hold is set.
       # Metrics: rediscluster_node_request_errors_total.
