@@ -11,7 +11,7 @@ use crate::error::{RepairError, Result};
 use crate::session::{PAUSE, Session};
 use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_nodes::NodeId;
-use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::cluster_view::ClusterView;
 use rce_diagnosis::operations::arguments::{Forget, Meet, Operation, Resync, Wait};
 use rce_diagnosis::operations::nodes::find_target;
 use rce_diagnosis::operations::server_state::Reliance;
@@ -37,6 +37,7 @@ pub(crate) async fn run(session: &mut Session, arguments: &Resync) -> Result<()>
     let primary = find_target(&session.view, &plan.terms.to_string())?;
     session.watch_as_announced(&primary, Reliance::RoleAndKeys).await?;
     session.watch_as_announced(&target, Reliance::Process).await?;
+    set_for_sync(session, &plan.commands).await?;
     send(session, &write_epoch_bumps(&session.view)).await?;
 
     // Once the node is reset, a repetition of this call would be refused, and only its address still names it.
@@ -67,6 +68,24 @@ pub(crate) async fn run(session: &mut Session, arguments: &Resync) -> Result<()>
 
     forget(session, old_id).await?;
     wait_for_sync(session, id).await
+}
+
+/// Changes the settings among the commands of the plan, until the run ends.
+async fn set_for_sync(session: &mut Session, commands: &[NodeCommand]) -> Result<()> {
+    for NodeCommand { target, words } in commands {
+        let ["CONFIG", "SET", name, value] = Vec::from_iter(words.iter().map(String::as_str))[..] else {
+            continue;
+        };
+
+        let mut server = session.connect(target).await?;
+        match session.set_temporarily(&mut server, name, value).await {
+            Err(RepairError::ErrorReply { .. }) => session.terminal.accept_risk(format!(
+                "{target} refuses to set {name}, so clients can miss keys or be refused during the sync."
+            ))?,
+            result => result?,
+        }
+    }
+    Ok(())
 }
 
 /// The commands that make the reset server at `target` a replica of its primary again.
@@ -108,20 +127,23 @@ async fn forget(session: &mut Session, old_id: NodeId) -> Result<()> {
 
 /// Waits until a replica acknowledges writes. The wait begins again while its full sync goes on.
 async fn wait_for_sync(session: &mut Session, id: NodeId) -> Result<()> {
-    let mut received = 0;
+    let mut reached = [0; 3];
     loop {
         let outcome = session
             .wait_for("the full sync", session.topology_wait(), |view| resync::find_outcome(view, id))
             .await;
-        let read = session.view.member(id).and_then(Member::link).map_or(0, |link| link.sync_read_bytes);
-        match outcome {
-            Some(result) => return session.conclude(result.map_err(RepairError::Failed)?).await,
-            None if read > received => received = read,
-            None => {
-                return Err(RepairError::Failed(
-                    "The replica has no link yet. Its log has the reason.".to_owned(),
-                ));
-            }
+        if let Some(result) = outcome {
+            return session.conclude(result.map_err(RepairError::Failed)?).await;
+        }
+
+        let before = reached;
+        for (highest, now) in reached.iter_mut().zip(resync::measure_progress(&session.view, id)) {
+            *highest = now.max(*highest);
+        }
+        if reached == before {
+            return Err(RepairError::Failed(
+                "The replica has no link yet. Its log has the reason.".to_owned(),
+            ));
         }
     }
 }

@@ -195,6 +195,10 @@ pub fn decide_as_replicas(
         Err(stop) => return Err(stop),
     };
     plan.risks.extend(risks);
+    if view.member(primary.id).and_then(Member::keys) != Some(0) {
+        let readers = format!("clients that read from {}", list_nodes(nodes));
+        plan.cautions.push(format!("Until the full sync has ended, {readers} can miss keys or get errors."));
+    }
     if view.member(primary.id).is_some_and(Member::has_hold) {
         plan.cautions.push(format!(
             "{primary} holds back its full syncs, so a new replica gets no keys until `repair release {primary}`."

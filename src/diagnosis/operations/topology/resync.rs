@@ -2,6 +2,7 @@
 
 use super::plan::{Decision, NodeCommand, Plan, Stop, find_replying, list_nodes};
 use super::requirements::{list_connected, require_connected};
+use rce_cluster::model::check_limits::risky_settings::MIN_REPLICAS;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::formats::format_keys;
@@ -13,14 +14,17 @@ use rce_cluster::shard::{find_missing_keys, is_loss, is_serving, list_complete_r
 /// with which that claim loses, and a new id.
 pub const RESET: &str = "CLUSTER RESET HARD";
 
-/// Decides how to resync a replica. The `terms` of the plan name its primary. The commands after the reset are not part of the plan,
-/// because they need the announced address of the primary.
+/// With `no`, a replica without a link refuses reads. An emptied one would otherwise reply with nil for keys that exist.
+const STALE_DATA: &str = "replica-serve-stale-data";
+
+/// Decides how to resync a replica. The `terms` of the plan name its primary. Its `CONFIG SET` commands hold only until the sync has
+/// ended. The commands after the reset are not part of the plan, because they need the announced address of the primary.
 pub fn decide(view: &ClusterView, id: NodeId) -> Decision<NodeId> {
     let (node, target) = find_replying(view, id)?;
     let Some(primary) = node.primary else {
         return Err(Stop::Refuse(format!("{node} is no replica.")));
     };
-    let (primary, _) = find_replying(view, primary)?;
+    let (primary, primary_target) = find_replying(view, primary)?;
     if !node.is_link_up() {
         return Err(Stop::Refuse(format!(
             "The link of {node} is down, so it may have keys that {primary} lacks."
@@ -35,7 +39,15 @@ pub fn decide(view: &ClusterView, id: NodeId) -> Decision<NodeId> {
     let own = node.keys().unwrap_or(0);
     let left = primary.keys().unwrap_or(0);
     let summary = format!("{node} is reset, gets a new id, and copies {primary} again.");
-    let mut commands = write_epoch_bumps(view);
+    let lowered = lower_required_replicas(view, node, primary);
+    let mut commands = Vec::new();
+    if let Some(replicas) = lowered {
+        commands.push(NodeCommand::new(primary_target, "CONFIG SET").with(MIN_REPLICAS).with(replicas));
+    }
+    if node.snapshot.as_deref().and_then(|snapshot| snapshot.setting(STALE_DATA)) != Some("no") {
+        commands.push(NodeCommand::new(target, "CONFIG SET").with(STALE_DATA).with("no"));
+    }
+    commands.extend(write_epoch_bumps(view));
     commands.push(NodeCommand::new(target, RESET));
     let mut plan = Plan::new(summary, commands, primary.id);
     let others = list_complete_replicas(view, primary).filter(|other| other.id != node.id).count();
@@ -47,6 +59,12 @@ pub fn decide(view: &ClusterView, id: NodeId) -> Decision<NodeId> {
         "{node} deletes its {}. Until its full sync has ended, they are lost if {keepers}.",
         format_keys(own)
     ));
+    plan.cautions.push(format!("Meanwhile, clients that read from {node} get errors."));
+    if let Some(replicas) = lowered {
+        plan.cautions.push(format!(
+            "{primary} would refuse writes without {node}. So it has {MIN_REPLICAS} {replicas} until the sync has ended."
+        ));
+    }
     let silent = Vec::from_iter(view.members.iter().filter(|member| !member.is_up()));
     if !silent.is_empty() {
         plan.cautions.push(format!(
@@ -58,6 +76,14 @@ pub fn decide(view: &ClusterView, id: NodeId) -> Decision<NodeId> {
         plan.risks.push(format!("{node} has {}, and {primary} has only {left}.", format_keys(own)));
     }
     Ok(plan)
+}
+
+/// The `min-replicas-to-write` with which a primary accepts writes without this replica; `None` if its present value allows that.
+fn lower_required_replicas(view: &ClusterView, node: &Member, primary: &Member) -> Option<u64> {
+    let wanted = primary.snapshot.as_deref()?.required_replicas()?;
+    let others = view.followers(primary.id).filter(|other| other.id != node.id && other.is_link_up());
+    let left = others.filter(|other| is_acknowledging(view, other)).count() as u64;
+    (left < wanted).then_some(left)
 }
 
 /// Gives a higher epoch to each primary with the epoch 0. If two primaries have the same epoch, one of them takes the highest, and that
@@ -83,6 +109,20 @@ pub(crate) fn require_source(view: &ClusterView, node: &Member, primary: &Member
         return Err(Stop::Refuse(format!("{primary} holds back full syncs, so {node} would stay empty.")));
     }
     Ok(())
+}
+
+/// The counters that grow during the full sync of a replica: the keys that its primary has saved, and the bytes that the replica has
+/// received and loaded.
+pub fn measure_progress(view: &ClusterView, id: NodeId) -> [u64; 3] {
+    let node = view.member(id);
+    let primary = node.and_then(|node| view.primary_of(node));
+    let read = |server: Option<&Member>, field| server?.info()?.unsigned(field);
+    let counters = [
+        read(primary, "current_save_keys_processed"),
+        read(node, "master_sync_read_bytes"),
+        read(node, "loading_loaded_bytes"),
+    ];
+    counters.map(Option::unwrap_or_default)
 }
 
 /// The result of a resync, when the link of the replica is up again.

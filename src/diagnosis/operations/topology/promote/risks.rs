@@ -29,6 +29,14 @@ pub(super) fn judge_handover(
         None => {}
     }
 
+    // The old primary loses its replica a moment before it redirects its clients.
+    let required = [node, primary].map(|server| server.snapshot.as_deref()?.required_replicas());
+    if let Some(wanted) = required.into_iter().flatten().max() {
+        plan.cautions.push(format!(
+            "With min-replicas-to-write {wanted}, the shard refuses writes until {primary} is a replica of {node}."
+        ));
+    }
+
     // The old primary holds back full syncs. The promoted node has no hold, so a waiting replica would copy it.
     if primary.has_hold()
         && !node.has_hold()
