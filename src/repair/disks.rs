@@ -1,4 +1,8 @@
 //! Tests disks before a change of the topology. A server exits if it cannot write its `nodes.conf`, and loses the keys in its memory.
+//!
+//! The test syncs the file, and the server serves nobody meanwhile. So as few servers as possible get it.
+
+use std::time::{Duration, Instant};
 
 use futures_util::{StreamExt, stream};
 
@@ -8,18 +12,91 @@ use crate::session::Session;
 use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::reply::Reply;
+use rce_diagnosis::operations::decision::Announcement;
+use rce_diagnosis::operations::topology::plan::list_nodes;
+use rce_diagnosis::operations::topology::writers::is_serving_primary;
 
 /// The command that tests a disk. It only returns an error if the server cannot write its `nodes.conf`.
 pub(crate) const TEST_DISK: [&str; 2] = ["CLUSTER", "SAVECONFIG"];
 
-/// Fails unless each of these servers can write its `nodes.conf`, or the person accepts the risk.
-pub(crate) async fn test_disks(session: &Session, servers: &[Target]) -> Result<()> {
-    let tests = servers.iter().map(async |target| session.connect(target).await?.call(&TEST_DISK).await);
-    let replies: Vec<_> = stream::iter(tests).buffered(OPEN_CONNECTIONS).collect().await;
-    for (target, reply) in servers.iter().zip(replies) {
-        check_test(session, target, reply)?;
+/// A disk is slow if its test takes this long. The other disks of a cluster are then often slow, too.
+pub(crate) const SLOW_TEST: Duration = Duration::from_secs(2);
+
+/// Leaves out the servers that go on if they cannot write the file, as Valkey can since 9.1.
+pub(crate) async fn leave_out_tolerant(session: &Session, servers: Vec<Target>) -> Vec<Target> {
+    let reads = servers.iter().map(async |target| {
+        session.connect(target).await?.read_setting("cluster-config-save-behavior").await
+    });
+    let behaviors: Vec<_> = stream::iter(reads).buffered(OPEN_CONNECTIONS).collect().await;
+
+    let mut tested = Vec::new();
+    for (target, behavior) in servers.into_iter().zip(behaviors) {
+        if !matches!(behavior, Ok(Some(value)) if value == "best-effort") {
+            tested.push(target);
+        }
     }
-    Ok(())
+    tested
+}
+
+/// Puts the test before the other commands of an announcement, and names what it does to the clients of these servers.
+pub(crate) fn announce_test(
+    mut announcement: Announcement,
+    view: &ClusterView,
+    servers: &[Target],
+) -> Announcement {
+    if servers.is_empty() {
+        return announcement;
+    }
+
+    let command = TEST_DISK.join(" ");
+    announcement.commands.insert(0, (Vec::from_iter(servers.iter().map(Target::to_string)), command.clone()));
+    let primaries = Vec::from_iter(servers.iter().filter(|target| is_serving_primary(view, target)));
+    let announcement = announcement.note(format!("{command} blocks a node until its disk has the file."));
+    if primaries.is_empty() {
+        return announcement;
+    }
+
+    announcement.caution(format!(
+        "With a slow disk, that test stalls the clients of {}, and can cause a failover.",
+        list_nodes(primaries)
+    ))
+}
+
+/// Fails unless each of these servers can write its `nodes.conf`, or the person accepts the risk. Serving primaries come last, and are
+/// left out if another disk was slow. Returns whether a disk was slow.
+pub(crate) async fn test_disks(session: &Session, servers: &[Target]) -> Result<bool> {
+    let (primaries, others): (Vec<_>, Vec<_>) =
+        servers.iter().partition(|target| is_serving_primary(&session.view, target));
+
+    let Some(slow) = test_together(session, &others).await? else {
+        return Ok(test_together(session, &primaries).await?.is_some());
+    };
+    if !primaries.is_empty() {
+        session.print(format!(
+            "The disk of {slow} is slow, so these primaries get no test: {}.",
+            list_nodes(primaries)
+        ));
+    }
+    Ok(true)
+}
+
+/// Tests servers at the same time, and returns one whose disk is slow.
+async fn test_together<'a>(session: &Session, servers: &[&'a Target]) -> Result<Option<&'a Target>> {
+    let tests = servers.iter().map(async |target| {
+        let start = Instant::now();
+        let reply = async { session.connect(target).await?.call(&TEST_DISK).await }.await;
+        (reply, start.elapsed())
+    });
+    let results: Vec<_> = stream::iter(tests).buffered(OPEN_CONNECTIONS).collect().await;
+
+    let mut slow = None;
+    for (target, (reply, duration)) in servers.iter().zip(results) {
+        check_test(session, target, reply)?;
+        if duration >= SLOW_TEST {
+            slow = Some(*target);
+        }
+    }
+    Ok(slow)
 }
 
 /// Fails if the reply to [`TEST_DISK`] shows that a server would exit, unless the person accepts the risk.

@@ -2,7 +2,7 @@
 
 pub(super) mod foreign_keys;
 pub(super) mod missing;
-mod owner;
+pub(super) mod owner;
 pub(super) mod reads;
 pub(super) mod restorer;
 pub(super) mod scanner;

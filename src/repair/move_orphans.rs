@@ -3,11 +3,12 @@
 use std::collections::BTreeSet;
 
 use super::connection::Connection;
-use super::disks::TEST_DISK;
+use super::disks::announce_test;
 use super::error::{RepairError, Result};
 use super::key_file::batch::Batch;
 use super::keys::foreign_keys::{
-    ForeignKeys, count_foreign_keys, count_keys_in, import_foreign_slots, refuse_unowned,
+    ForeignKeys, count_foreign_keys, count_keys_in, import_foreign_slots, list_servers_to_test,
+    refuse_unowned,
 };
 use super::keys::reads::{KEY, call_for_keys};
 use super::keys::restorer::Restorer;
@@ -58,7 +59,8 @@ pub(super) async fn run(session: &mut Session, arguments: &MoveOrphans) -> Resul
 
         let origin = session.read_origin(&mut orphans.server, &orphans.info).await?;
         let backup = session.open_backup(&id.to_string(), &origin);
-        if !session.confirm(&announce(session, &orphans, backup)).await? {
+        let announcement = announce(session, &orphans, backup).await;
+        if !session.confirm(&announcement).await? {
             break (orphans, origin);
         }
         session.reach_cluster().await?;
@@ -120,12 +122,12 @@ async fn find_orphans(session: &Session, id: NodeId) -> Result<Orphans> {
     Ok(Orphans { server, info, table, foreign, abandoned, keys })
 }
 
-fn announce(session: &Session, orphans: &Orphans, backup: Option<String>) -> Announcement {
+async fn announce(session: &Session, orphans: &Orphans, backup: Option<String>) -> Announcement {
     let node = &orphans.server.target;
     let keys = format_keys(orphans.keys);
     let announcement = Announcement::new(format!("Move {keys} from {node} to the owners of the slots."))
-        .send(node, TEST_DISK.join(" "))
         .send(node, "CLUSTER SETSLOT SLOT IMPORTING OWNER, then SCAN and DUMP");
+    let announcement = announce_test(announcement, &session.view, &list_servers_to_test(session, node).await);
     let announcement = restore::announce(announcement, &session.view, &format!("the {keys} of {node}")).send(
         node,
         "UNLINK for each key that its owner and the replicas have, then CLUSTER SETSLOT SLOT STABLE",

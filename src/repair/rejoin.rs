@@ -385,7 +385,7 @@ async fn announce(
         if session.terminal.is_dry_run {
             save::check_in_advance(session, &server.target).await?;
         }
-        announcement = save::announce(announcement, &mut server).await?;
+        announcement = save::announce(session, announcement, &mut server).await?;
     }
     if file.is_some() && !arguments.no_restore {
         let keys = format_keys(endangered.iter().filter_map(|node| node.keys()).sum());

@@ -17,6 +17,7 @@ use super::error::{RepairError, Result};
 use super::key_file::batch::{Batch, HugeKey, quote_key};
 use super::key_file::file_reader::{Contents, KeyReader};
 use super::keys::missing::{count_missing_in_file, count_missing_on_server, describe_missing};
+use super::keys::owner::list_full_caches;
 use super::keys::restorer::{Restorer, Tally};
 use super::keys::scanner::KeyScanner;
 use super::session::{Session, read_state};
@@ -107,6 +108,10 @@ pub(super) fn announce(mut announcement: Announcement, view: &ClusterView, keys:
     for owner in view.owners() {
         announcement =
             announcement.send(owner, "EXISTS for each key of its slots, and RESTORE if it is missing");
+    }
+    for cache in list_full_caches(view) {
+        announcement = announcement
+            .caution(format!("{cache} is a full cache, and evicts other keys for those that it gets."));
     }
     announcement
         .note("A key that the cluster has keeps its value.")

@@ -5,12 +5,12 @@ pub(super) mod own_file;
 use std::path::Path;
 
 use super::connection::Connection;
-use super::disks::TEST_DISK;
+use super::disks::announce_test;
 use super::earlier_file::{EarlierFile, give_name_to_newer, require_similar_size};
 use super::error::{RepairError, Result};
 use super::key_file::batch::describe_vanished;
 use super::key_file::file_writer::{KeyWriter, is_file_of_save, name_with_time};
-use super::keys::foreign_keys::{count_foreign_keys, import_foreign_slots};
+use super::keys::foreign_keys::{count_foreign_keys, import_foreign_slots, list_servers_to_test};
 use super::keys::scanner::KeyScanner;
 use super::session::Session;
 use super::terminal::Progress;
@@ -83,7 +83,8 @@ async fn save_to_file(session: &mut Session, node: &str, path: &Path) -> Result<
     if session.terminal.is_dry_run || session.terminal.accepts_risk {
         announcement = announcement.risk(obstacle.take());
     }
-    session.confirm(&announce(announcement, &mut server).await?).await?;
+    let announcement = announce(session, announcement, &mut server).await?;
+    session.confirm(&announcement).await?;
 
     // Keys that were written to standard output cannot be taken back, so the run must not start again with another login.
     session.has_changed |= path == Path::new("-");
@@ -144,6 +145,7 @@ fn is_replicated(view: &ClusterView, node: &Member) -> bool {
 
 /// Adds the commands with which [`save_node`] reads this server.
 pub(super) async fn announce(
+    session: &Session,
     mut announcement: Announcement,
     server: &mut Connection,
 ) -> Result<Announcement> {
@@ -163,7 +165,8 @@ pub(super) async fn announce(
             let keys = format_keys(keys);
             let marks =
                 format!("CLUSTER SETSLOT SLOT IMPORTING OWNER until the end, for {keys} in foreign slots");
-            announcement = announcement.send(&server.target, TEST_DISK.join(" ")).send(&server.target, marks);
+            let tested = list_servers_to_test(session, &server.target).await;
+            announcement = announce_test(announcement, &session.view, &tested).send(&server.target, marks);
         }
     }
 

@@ -21,6 +21,7 @@ pub(super) use proof::read_state;
 use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_diagnosis::operations::arguments::{Operation, Repair};
 use rce_diagnosis::operations::decision::{Announcement, Refusal};
 use rce_diagnosis::operations::nodes::{find_node, parse_target, require_target};
@@ -41,7 +42,7 @@ pub(super) struct Session {
     /// The first poll in which a node replied. It shows which nodes and roles the arguments referred to, even after a failover.
     first_view: Arc<ClusterView>,
     /// The poll on which the announcement is based.
-    announced: Arc<ClusterView>,
+    pub(super) announced: Arc<ClusterView>,
     /// Whether the person has agreed to changes. Once that is so, a nested operation neither prints its commands nor asks again.
     consent: Consent,
     /// The text of the announcement that the person has agreed to. If the run starts again with another login, the same text is not
@@ -126,6 +127,11 @@ impl Session {
             NodeId::parse(server.call(&["CLUSTER", "MYID"]).await.ok()?.bytes()?)
         };
         Ok(reported.await.filter(|id| self.view.member(*id).is_some()).ok_or(refusal)?)
+    }
+
+    /// What the server at this address has replied in the newest poll.
+    pub(super) fn find_snapshot(&self, target: &Target) -> Option<&NodeSnapshot> {
+        self.view.snapshots().find(|snapshot| snapshot.target == *target)
     }
 
     pub(super) async fn connect(&self, target: &Target) -> Result<Connection> {

@@ -17,7 +17,7 @@ use rce_cluster::model::control_characters::replace_in_lines;
 use rce_cluster::model::formats::format_seconds;
 use rce_daemon::run::output::print_error;
 use rce_diagnosis::operations::arguments::{Operation, Repair};
-use rce_diagnosis::operations::decision::{Harm, Refusal};
+use rce_diagnosis::operations::decision::Refusal;
 
 /// How long a question waits for an answer. Without a limit, a process in a pod would wait forever, because it gets no signal when its
 /// `kubectl` is gone.
@@ -98,17 +98,6 @@ impl Terminal {
         }
         self.print(&format!("Caution: {text}"));
         Ok(())
-    }
-
-    /// Asks about a harm that shows only during the work, or refuses it if it is a risk that the person has not accepted.
-    pub(super) async fn confirm_harm(self, harm: Harm) -> Result<()> {
-        match harm {
-            Harm::Risk(text) => self.accept_risk(text),
-            Harm::Caution(text) => {
-                self.print(&format!("Caution: {text}"));
-                self.ask("Go on?").await
-            }
-        }
     }
 
     /// Whether a question waits for a person.

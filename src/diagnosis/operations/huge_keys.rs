@@ -1,13 +1,14 @@
 //! Estimates how long a huge key blocks the server that reads or writes it, and decides whether that can cause a failover.
 
 use super::decision::Harm;
+use super::room::STRING_TYPE;
+use super::topology::writers::is_serving_primary;
 use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::formats::{format_bytes, format_seconds};
-use rce_cluster::shard::is_serving;
 
-/// A key is huge if it takes at least this many bytes of memory.
-pub const HUGE_BYTES: u64 = 16 << 20;
+/// A key is huge if it takes at least this many bytes of memory. A smaller one blocks a server for less than 50 ms.
+pub const HUGE_BYTES: u64 = 4 << 20;
 
 /// The bytes of memory that one byte in the `DUMP` of a collection stands for.
 const MEMORY_PER_DUMPED_BYTE: u64 = 4;
@@ -16,23 +17,25 @@ const MEMORY_PER_DUMPED_BYTE: u64 = 4;
 const COLLECTION_SPEED: f64 = (32 << 20) as f64;
 const STRING_SPEED: f64 = (128 << 20) as f64;
 
-/// The first byte in the `DUMP` of a string.
-const STRING_TYPE: u8 = 0;
-
 /// The size of a key in bytes, by what is known of it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum KeySize {
     String(u64),
     /// The memory of a key of any other type.
     InMemory(u64),
-    /// The length of the `DUMP` of a key of any other type.
+    /// The length of the `DUMP` of a key of any other type, if its memory was not measured.
     Dumped(u64),
 }
 
 impl KeySize {
-    pub fn from_dump(value: &[u8]) -> Self {
-        let bytes = value.len() as u64;
-        if value.first() == Some(&STRING_TYPE) { Self::String(bytes) } else { Self::Dumped(bytes) }
+    /// `measured` is the memory of the key on the server that it is from.
+    pub fn from_dump(value: &[u8], measured: Option<u64>) -> Self {
+        let bytes = measured.unwrap_or(0).max(value.len() as u64);
+        if value.first() == Some(&STRING_TYPE) {
+            return Self::String(bytes);
+        }
+
+        if measured.is_some() { Self::InMemory(bytes) } else { Self::Dumped(bytes) }
     }
 
     pub fn is_huge(self) -> bool {
@@ -85,6 +88,5 @@ pub fn choose_node_timeout(view: &ClusterView, node: &Target, size: KeySize) -> 
 
 /// Whether a server is a serving primary that other primaries would flag as failed.
 fn can_be_flagged(view: &ClusterView, node: &Target) -> bool {
-    view.owners().count() > 1
-        && view.owners().any(|owner| owner.replies_at() == Some(node) && is_serving(owner))
+    view.owners().count() > 1 && is_serving_primary(view, node)
 }

@@ -12,3 +12,4 @@ pub mod promote;
 mod requirements;
 pub mod resync;
 pub mod set;
+pub mod writers;

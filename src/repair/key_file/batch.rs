@@ -1,4 +1,4 @@
-//! Batches of keys, their `RESTORE` commands, and the texts of the first and the last command of a key file.
+//! Batches of keys, their `RESTORE` commands, and the texts of the other commands of a key file.
 
 use std::borrow::Cow;
 use std::io::Write;
@@ -13,8 +13,15 @@ pub(super) const FILE_HEAD: &str = "redis-cluster-exporter keys ";
 /// The beginning of the text of the last command of a file.
 pub(super) const FILE_END: &str = "end keys=";
 
-/// The version of the format. A reader refuses any other.
-pub(super) const FILE_VERSION: &str = "1";
+/// The beginning of the text of the command that lists the memory of the keys after it, as in `memory=56,0,1200`. A key that was not
+/// measured has a 0.
+pub(super) const MEMORY_LIST: &str = "memory=";
+
+/// The version of the format.
+pub(super) const FILE_VERSION: &str = "2";
+
+/// The versions that a reader accepts. Version 1 has no lists of memory.
+pub(super) const READ_VERSIONS: [&str; 2] = ["1", FILE_VERSION];
 
 /// A value of at least this many bytes is written directly from its key, and not copied into the buffer of the commands.
 const LARGE_VALUE: usize = 64 << 10;
@@ -25,12 +32,18 @@ pub(crate) struct SavedKey {
     pub(crate) expires_at: u64,
     /// The reply to DUMP.
     pub(crate) value: Vec<u8>,
+    /// The bytes of memory that the key took on its server; `None` if it was not measured.
+    pub(crate) memory: Option<u64>,
 }
 
 impl SavedKey {
     /// The size of the key's name and value, in bytes.
     pub(crate) fn count_bytes(&self) -> u64 {
         (self.name.len() + self.value.len()) as u64
+    }
+
+    pub(crate) fn classify(&self) -> KeySize {
+        KeySize::from_dump(&self.value, self.memory)
     }
 }
 

@@ -1,22 +1,27 @@
 //! Reads a file of `save`, and verifies it.
 
+use std::collections::VecDeque;
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};
 use std::mem::take;
 use std::path::Path;
 
-use super::batch::{Batch, FILE_END, FILE_HEAD, FILE_VERSION, HugeKey, SavedKey, format_file_end};
+use super::batch::{
+    Batch, FILE_END, FILE_HEAD, HugeKey, MEMORY_LIST, READ_VERSIONS, SavedKey, format_file_end,
+};
 use super::resp_reader::{ReadError, RespReader};
 use crate::error::{RepairError, Result};
 use crate::terminal::{Progress, Terminal};
 use rce_cluster::model::info::parse_digits;
 use rce_cluster::model::slots::{SlotSet, compute_slot};
-use rce_diagnosis::operations::huge_keys::KeySize;
 use rce_diagnosis::operations::origin::Origin;
 use rce_diagnosis::operations::reply_room::{BATCH_BYTES, BATCH_KEYS};
 
 /// The bytes at the end of a file that certainly contain its last line.
 const END_BYTES: u64 = 64;
+
+/// No key has more memory. A higher number in a file is damage, and sums of such numbers would overflow.
+const MAX_KEY_MEMORY: u64 = 1 << 44;
 
 /// What is known about a file from the part that was read.
 #[derive(Default)]
@@ -54,6 +59,8 @@ pub(crate) struct KeyReader {
     name: String,
     pub(crate) contents: Contents,
     database: u32,
+    /// The memory of the next keys, from the last list.
+    memory: VecDeque<u64>,
     /// The size of the file; 0 for a pipe.
     bytes: u64,
 }
@@ -69,8 +76,14 @@ impl KeyReader {
     /// Reads the first command, which has the version and the origin.
     pub(crate) async fn from_file(file: File, name: String) -> Result<Self> {
         let bytes = file.metadata().map_or(0, |metadata| metadata.len());
-        let mut this =
-            Self { input: RespReader::new(file), name, contents: Contents::default(), database: 0, bytes };
+        let mut this = Self {
+            input: RespReader::new(file),
+            name,
+            contents: Contents::default(),
+            database: 0,
+            memory: VecDeque::new(),
+            bytes,
+        };
         let first = match this.input.read_command().await {
             Ok(None) => return Err(this.reject(&ReadError::CutOff)),
             Ok(Some(words)) => words,
@@ -81,7 +94,7 @@ impl KeyReader {
         this.contents.head_bytes = this.input.offset;
         this.contents.origin = first.get(2).and_then(|text| serde_json::from_slice(text).ok());
         let problem = match first.get(1).and_then(|text| text.strip_prefix(FILE_HEAD.as_bytes())) {
-            Some(version) if version == FILE_VERSION.as_bytes() => return Ok(this),
+            Some(version) if READ_VERSIONS.map(str::as_bytes).contains(&version) => return Ok(this),
             Some(_) => "has the format of a newer version of this program.",
             None => {
                 "is no file of `repair save`. Load an RDB file or an AOF into a standalone server, and restore from its address."
@@ -122,12 +135,18 @@ impl KeyReader {
                 [command, name, expires_at, value, _] if command == b"RESTORE" => {
                     let expires_at = parse_digits(expires_at).ok_or(ReadError::Damaged)?;
                     self.contents.slots.insert(compute_slot(name));
-                    let size = KeySize::from_dump(value);
+                    let memory = self.memory.pop_front().filter(|bytes| *bytes > 0);
+                    let key = SavedKey { name: take(name), expires_at, value: take(value), memory };
+                    let size = key.classify();
                     if size.is_huge() {
-                        self.contents.huge_keys.push(HugeKey { name: name.clone(), size });
+                        self.contents.huge_keys.push(HugeKey { name: key.name.clone(), size });
                     }
-                    batch.keys.push(SavedKey { name: take(name), expires_at, value: take(value) });
+                    batch.keys.push(key);
                     self.contents.keys += 1;
+                }
+                [command, text] if command == b"ECHO" && text.starts_with(MEMORY_LIST.as_bytes()) => {
+                    let numbers = text[MEMORY_LIST.len()..].split(|byte| *byte == b',').map(parse_memory);
+                    self.memory = numbers.collect::<Option<_>>().ok_or(ReadError::Damaged)?;
                 }
                 [command, _, code] if command == b"FUNCTION" => {
                     self.contents.has_libraries = true;
@@ -157,6 +176,10 @@ impl KeyReader {
             self.name, self.input.offset
         ))
     }
+}
+
+fn parse_memory(digits: &[u8]) -> Option<u64> {
+    parse_digits(digits).filter(|bytes| *bytes <= MAX_KEY_MEMORY)
 }
 
 /// Whether a file ends with the last command of a save. Only its last bytes are read, so other damage is not found.

@@ -6,10 +6,11 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
 use flate2::Crc;
+use itertools::Itertools;
 use tokio::fs::File;
 use tokio::io::AsyncWriteExt;
 
-use super::batch::{Batch, FILE_HEAD, FILE_VERSION, SavedKey, format_file_end, pack_restores};
+use super::batch::{Batch, FILE_HEAD, FILE_VERSION, MEMORY_LIST, SavedKey, format_file_end, pack_restores};
 use super::free_space::{check_space, measure_state};
 use crate::error::{RepairError, Result};
 use crate::pipeline::pack_command;
@@ -92,8 +93,7 @@ impl KeyWriter {
 
     /// Adds the first command of the file, which has the version and the origin. Call it before any key is written.
     ///
-    /// The command is `EXISTS` with two arguments, so it changes no server that loads the file. Version 0.6.0 accepts it as a
-    /// first command, too.
+    /// The command is `EXISTS` with two arguments, so it changes no server that loads the file.
     pub(crate) fn with_origin(mut self, origin: &Origin) -> Self {
         let origin = serde_json::to_string(origin).unwrap_or_default();
         pack_command(&mut self.pending, &["EXISTS", &format!("{FILE_HEAD}{FILE_VERSION}"), &origin]);
@@ -127,9 +127,14 @@ impl KeyWriter {
             pack_command(&mut self.pending, &["SELECT", &database.to_string()]);
         }
 
+        let keys = Vec::from_iter(keys.into_iter().map(|key| (key, false)));
+        if !keys.is_empty() {
+            let memory = keys.iter().map(|(key, _)| key.memory.unwrap_or(0)).join(",");
+            pack_command(&mut self.pending, &["ECHO", &format!("{MEMORY_LIST}{memory}")]);
+        }
+
         self.is_within_keys = true;
         self.write_pending().await?;
-        let keys = Vec::from_iter(keys.into_iter().map(|key| (key, false)));
         for part in pack_restores(keys.iter().copied()) {
             self.write(&part).await?;
         }

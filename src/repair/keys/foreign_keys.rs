@@ -1,14 +1,16 @@
 //! Finds the keys that a node has in slots which it neither owns nor imports, and makes them readable.
 
+use std::time::Instant;
+
 use itertools::Itertools;
 
 use crate::connection::Connection;
-use crate::disks::{TEST_DISK, check_test, test_disks};
+use crate::disks::{SLOW_TEST, TEST_DISK, check_test, leave_out_tolerant, test_disks};
 use crate::error::{RepairError, Result};
 use crate::session::Session;
 use crate::terminal::Progress;
+use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_nodes::{ClusterNodes, NodeId, SlotDirection};
-use rce_cluster::model::cluster_view::Member;
 use rce_cluster::model::formats::format_keys;
 use rce_cluster::model::info::Info;
 use rce_cluster::model::migration::{MigrationMechanism, OpenMigration};
@@ -19,6 +21,7 @@ use rce_cluster::parse::{parse_atomic_imports, parse_single_table};
 use rce_diagnosis::operations::key_access::{
     find_owners, find_readable_slots, hides_foreign_keys, list_databases,
 };
+use rce_diagnosis::operations::topology::writers::list_marking_servers;
 
 /// How many slots are counted in one pipeline, and (`MARKED_AT_ONCE`) marked in one transaction. Both are small, because large
 /// client buffers would make a node at `maxmemory` evict keys.
@@ -108,6 +111,12 @@ pub(crate) async fn count_slots(server: &mut Connection, slots: &SlotSet) -> Res
     Ok((counts, total))
 }
 
+/// Lists the servers whose disks are tested before this primary marks slots. A read must not make it exit, so it is tested even if a
+/// replica could replace it.
+pub(crate) async fn list_servers_to_test(session: &Session, primary: &Target) -> Vec<Target> {
+    leave_out_tolerant(session, list_marking_servers(&session.view, primary)).await
+}
+
 /// Marks the slots of a primary's foreign keys as `IMPORTING`, so that the keys can be read after `ASKING`. Only slots in `among` are
 /// considered. Returns these slots. The session removes the marks when it undoes its changes.
 pub(crate) async fn import_foreign_slots(
@@ -122,13 +131,10 @@ pub(crate) async fn import_foreign_slots(
     }
 
     let marks_reach_replicas = Feature::ReplicatedSlotMarks.is_in(&server.read_info().await?) == Some(true);
-    let mut writers = vec![server.target.clone()];
-    if marks_reach_replicas {
-        let replicas = session.view.followers(table.myself).filter(|replica| replica.is_up());
-        writers.extend(replicas.filter_map(Member::replies_at).cloned());
-    }
     server.check_permission(&TEST_DISK).await?;
-    test_disks(session, &writers).await?;
+    let is_disk_slow = test_disks(session, &list_servers_to_test(session, &server.target).await).await?;
+    // A server whose marks reach its replicas waits for them, which it cannot do within a transaction.
+    let mut tests_marks = !marks_reach_replicas && !is_disk_slow;
 
     let slots = match foreign.slots.non_empty() {
         Some(slots) => slots.intersection(among),
@@ -149,9 +155,10 @@ pub(crate) async fn import_foreign_slots(
     let mut progress = Progress::new(session.terminal);
     let mut marked = 0;
     for chunk in owners.into_iter().collect_vec().chunks(MARKED_AT_ONCE) {
-        // A server whose marks reach its replicas waits for them, which it cannot do within a transaction.
-        if !marks_reach_replicas {
+        if tests_marks {
+            let start = Instant::now();
             test_disk_with_marks(session, server, chunk).await?;
+            tests_marks = start.elapsed() < SLOW_TEST;
         }
         server.call_all(&chunk.iter().map(|(slot, owner)| write_import(*slot, *owner)).collect_vec()).await?;
         marked += chunk.len() as u64;

@@ -116,22 +116,29 @@ impl<'a> MissingKeys<'a> {
         }
 
         let counts = self.owners.iter_mut().filter_map(|(target, (owner, info))| {
-            Some(count_missing(owner, info, database, by_owner.get(target)?))
+            let lookups = ReplyRoom::from_poll(info, self.session.find_snapshot(target)).choose_lookups();
+            Some(count_missing(owner, info, lookups, database, by_owner.get(target)?))
         });
         self.count += join_all(counts).await.into_iter().sum::<Option<u64>>()?;
         Some(())
     }
 }
 
-/// Counts the keys that a server lacks. `info` is its `INFO` from the beginning of the count.
-async fn count_missing(server: &mut Connection, info: &Info, database: u32, names: &[&[u8]]) -> Option<u64> {
+/// Counts the keys that a server lacks, `lookups` at a time. `info` is its `INFO` from the beginning of the count.
+async fn count_missing(
+    server: &mut Connection,
+    info: &Info,
+    lookups: usize,
+    database: u32,
+    names: &[&[u8]],
+) -> Option<u64> {
     server.select(database).await.ok()?;
     if count_keys(info) == 0 {
         return Some(names.len() as u64);
     }
 
     let mut missing = 0;
-    for part in names.chunks(ReplyRoom::from_info(info).choose_lookups()) {
+    for part in names.chunks(lookups) {
         for reply in call_for_keys(server, &[&["EXISTS", KEY]], part, &SlotSet::new()).await.ok()? {
             missing += u64::from(reply.unsigned()? == 0);
         }

@@ -1,32 +1,40 @@
 //! Restores keys to one primary, without overwriting a key and without causing error replies.
 
-use std::sync::Arc;
-
 use itertools::Itertools;
-use tokio::sync::Mutex;
 
 use crate::connection::{Connection, LONG_REPLY_TIMEOUT};
 use crate::error::{RepairError, Result};
 use crate::key_file::batch::{SavedKey, pack_restores, quote_key};
 use crate::pipeline::Pipeline;
-use crate::terminal::Terminal;
+use crate::replicas::Replicas;
+use crate::session::Session;
+use rce_cluster::model::address::Target;
+use rce_cluster::model::check_limits::risky_settings::OUTPUT_BUFFER_LIMIT;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
-use rce_cluster::model::info::Info;
 use rce_cluster::model::reply::Reply;
 use rce_cluster::shard::MemoryUse;
 use rce_diagnosis::operations::decision::{Harm, Refusal};
-use rce_diagnosis::operations::huge_keys::{KeySize, find_pause};
-use rce_diagnosis::operations::reply_room::{BATCH_BYTES, ReplyRoom, SCANNED_KEYS};
-use rce_diagnosis::operations::room::{MAX_GROWTH, MIN_GROWTH, count_fitting, describe_overflow};
+use rce_diagnosis::operations::huge_keys::find_pause;
+use rce_diagnosis::operations::reply_room::{BATCH_BYTES, ClientLimit, ReplyRoom};
+use rce_diagnosis::operations::room::{
+    bound_memory, count_fitting, count_within, describe_overflow, evicts_anyway,
+};
+use rce_diagnosis::operations::server_state::count_keys;
 use rce_polling::system_clock::wall_time;
 
 /// The codes of temporary errors: the server may accept the key later, or the key's slot has moved to another node.
 const PASSING_ERRORS: [&str; 9] =
     ["ASK", "MOVED", "TRYAGAIN", "CLUSTERDOWN", "LOADING", "READONLY", "NOREPLICAS", "BUSY", "UNBLOCKED"];
 
-/// The smallest size in bytes of a key that is used to measure `growth`. For a smaller key, the writes of clients would distort the
-/// measurement.
-const MEASURED_SIZE: u64 = 1000;
+/// The default of `proto-max-bulk-len`.
+const LONGEST_VALUE: ClientLimit = ClientLimit { setting: "proto-max-bulk-len", bytes: 512 << 20 };
+
+/// The bytes of a `RESTORE` command in addition to the name and the value of its key.
+const COMMAND_BYTES: u64 = 64;
+
+/// The advice if a key that was not measured may not fit.
+const MEASURE_KEYS: &str = "That is the worst case, because the source does not state the memory of its keys. To measure them, load a file \
+    into a standalone server with `redis-cli --pipe`, and restore from there.";
 
 /// The result of restoring one key.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -49,49 +57,47 @@ pub(super) enum Outcome {
 /// A primary that gets keys.
 pub(super) struct Owner {
     pub(super) server: Connection,
-    view: Arc<ClusterView>,
-    /// `proto-max-bulk-len`. A longer value would make the server close the connection.
-    longest_value: u64,
+    /// What limits the replies of the server.
+    pub(super) room: ReplyRoom,
+    /// A longer value would make the server close the connection.
+    longest_value: ClientLimit,
     /// Whether the memory of the server is checked before keys are sent. It is `false` if the server is known to have no
-    /// `maxmemory`, or if the person has accepted that the server gets full.
+    /// `maxmemory`, or if the person has agreed that the server gets full.
     minds_memory: bool,
     /// Whether the server had no keys, and none of the restored keys has existed so far. No key is then looked up first.
     lacks_all_keys: bool,
-    /// The most keys that are looked up at once.
-    lookups: usize,
-    /// The highest ratio seen so far between the memory that a restored key takes on the server and its serialized size.
-    growth: u64,
-    /// If the last key was sent alone: its size, and the server's used memory before it was sent. The next `INFO` then gives `growth`.
-    last_single: Option<(u64, u64)>,
+}
+
+/// The primaries that are full caches. They evict keys for those that they get, which the announcement of a restore must state.
+pub(crate) fn list_full_caches(view: &ClusterView) -> impl Iterator<Item = &Member> {
+    view.owners().filter(|owner| owner.info().is_some_and(evicts_anyway))
 }
 
 impl Owner {
-    pub(super) fn new(server: Connection, view: Arc<ClusterView>, longest_value: u64) -> Self {
-        let node = view.members.iter().find(|node| node.replies_at() == Some(&server.target));
-        let lacks_all_keys = node.is_some_and(|node| node.keys() == Some(0));
-        let lookups = node
-            .and_then(Member::info)
-            .map_or(SCANNED_KEYS, |info| ReplyRoom::from_info(info).choose_lookups());
-        Self {
+    pub(super) async fn connect(session: &Session, target: &Target) -> Result<Self> {
+        let mut server = session.connect(target).await?;
+        let info = server.read_info().await?;
+        let snapshot = session.find_snapshot(target);
+        let room = ReplyRoom::from_poll(&info, snapshot);
+        let may_evict = list_full_caches(&session.announced).any(|cache| cache.replies_at() == Some(target));
+
+        Ok(Self {
             server,
-            view,
-            longest_value,
-            minds_memory: true,
-            lacks_all_keys,
-            lookups,
-            growth: MIN_GROWTH,
-            last_single: None,
-        }
+            room,
+            longest_value: snapshot.and_then(ClientLimit::for_values).unwrap_or(LONGEST_VALUE),
+            minds_memory: room.has_maxmemory() && !may_evict,
+            lacks_all_keys: count_keys(&info) == 0,
+        })
     }
 
     /// Restores the keys that the server lacks. The flag next to each key is set if the key needs ASKING. Returns an outcome for
-    /// each key. Only the holder of `question` may ask the person.
+    /// each key.
     pub(super) async fn restore(
         &mut self,
+        session: &Session,
+        replicas: &mut Replicas,
         database: u32,
         keys: &[(&SavedKey, bool)],
-        terminal: Terminal,
-        question: &Mutex<()>,
     ) -> Result<Vec<Outcome>> {
         match self.server.select(database).await {
             Err(RepairError::ErrorReply { code, .. }) if code == "ERR" => {
@@ -102,7 +108,7 @@ impl Owner {
         }
 
         let mut outcomes = Vec::with_capacity(keys.len());
-        for part in keys.chunks(self.lookups) {
+        for part in keys.chunks(self.room.choose_lookups()) {
             if self.lacks_all_keys {
                 outcomes.extend(part.iter().map(|_| Outcome::Restored));
             } else {
@@ -111,33 +117,34 @@ impl Owner {
         }
         for ((key, _), outcome) in keys.iter().zip(&mut outcomes) {
             if *outcome == Outcome::Restored
-                && let Some(reason) = self.find_obstacle(key, terminal)
+                && let Some(reason) = self.find_obstacle(session, replicas, key)
             {
                 *outcome = Outcome::Rejected(reason);
             }
         }
         let missing = Vec::from_iter(outcomes.iter().positions(|outcome| *outcome == Outcome::Restored));
-        let sizes = Vec::from_iter(missing.iter().map(|index| keys[*index].0.count_bytes()));
-
-        let mut done = 0;
-        while done < missing.len() {
-            let count = match self.count_fitting(&sizes[done..], terminal, question).await {
+        let mut rest = &Vec::from_iter(missing.iter().map(|index| keys[*index]))[..];
+        let mut results = Vec::with_capacity(rest.len());
+        while !rest.is_empty() {
+            let count = match self.prepare_part(session, replicas, rest).await {
                 Ok(count) => count,
                 Err(RepairError::Refused(Refusal::Risk(text))) => {
-                    for index in &missing[done..] {
-                        outcomes[*index] = Outcome::Refused(text.clone());
-                    }
+                    results.resize(missing.len(), Outcome::Refused(text));
+                    break;
+                }
+                Err(RepairError::Failed(text)) => {
+                    results.resize(missing.len(), Outcome::Failed(text));
                     break;
                 }
                 Err(error) => return Err(error),
             };
 
-            let part = &missing[done..done + count];
-            let results = self.send_keys(&Vec::from_iter(part.iter().map(|index| keys[*index]))).await?;
-            for (index, outcome) in part.iter().zip(results) {
-                outcomes[*index] = outcome;
-            }
-            done += count;
+            let (part, later) = rest.split_at(count);
+            results.extend(self.send_keys(part).await?);
+            rest = later;
+        }
+        for (index, outcome) in missing.into_iter().zip(results) {
+            outcomes[index] = outcome;
         }
 
         self.lacks_all_keys &=
@@ -146,30 +153,51 @@ impl Owner {
     }
 
     /// Why a missing key must not be sent.
-    fn find_obstacle(&self, key: &SavedKey, terminal: Terminal) -> Option<String> {
+    fn find_obstacle(&self, session: &Session, replicas: &Replicas, key: &SavedKey) -> Option<String> {
         let node = &self.server.target;
-        if key.value.len() as u64 > self.longest_value {
-            return Some(format!("it is larger than proto-max-bulk-len of {node}"));
+        if key.value.len() as u64 > self.longest_value.bytes {
+            return Some(format!("it is larger than {} of {node} allows", self.longest_value.setting));
         }
-        if !self.announce_pause(key, terminal) {
+        if replicas.would_overflow(key.count_bytes()) && !session.terminal.accepts_risk {
+            return Some(format!("it exceeds {OUTPUT_BUFFER_LIMIT} of {node}, and would force a full sync"));
+        }
+        if !self.announce_pause(session, key) {
             return Some(format!("it would block {node} so long that it can fail over"));
         }
         None
     }
 
     /// Prints a caution if a key is huge. Returns whether the key may be sent, which a risk forbids unless the person accepts it.
-    fn announce_pause(&self, key: &SavedKey, terminal: Terminal) -> bool {
-        let size = KeySize::from_dump(&key.value);
+    fn announce_pause(&self, session: &Session, key: &SavedKey) -> bool {
+        let size = key.classify();
         if !size.is_huge() {
             return true;
         }
 
-        match find_pause(&self.view, &self.server.target, &quote_key(&key.name), size) {
-            Some(Harm::Risk(text)) => return terminal.accept_risk(text).is_ok(),
-            Some(Harm::Caution(text)) => terminal.print(&format!("Caution: {text}")),
+        match find_pause(&session.view, &self.server.target, &quote_key(&key.name), size) {
+            Some(Harm::Risk(text)) => return session.terminal.accept_risk(text).is_ok(),
+            Some(Harm::Caution(text)) => session.print(format!("Caution: {text}")),
             None => {}
         }
         true
+    }
+
+    /// Returns how many of the next keys may be sent at once, and waits until the replicas can take them.
+    async fn prepare_part(
+        &mut self,
+        session: &Session,
+        replicas: &mut Replicas,
+        keys: &[(&SavedKey, bool)],
+    ) -> Result<usize> {
+        let sizes =
+            keys.iter().take(self.room.choose_lookups()).map(|(key, _)| key.count_bytes() + COMMAND_BYTES);
+        let mut count = count_within(sizes.clone(), replicas.window);
+        if self.minds_memory {
+            count = self.count_fitting(session, &keys[..count]).await?;
+        }
+
+        replicas.make_room(session, sizes.take(count).sum()).await?;
+        Ok(count)
     }
 
     async fn send_keys(&mut self, keys: &[(&SavedKey, bool)]) -> Result<Vec<Outcome>> {
@@ -249,37 +277,26 @@ impl Owner {
         }))
     }
 
-    /// Returns how many of the next keys, given by their `sizes`, fit into the free memory of the server. If none fits, the person must
-    /// accept that the server gets full, and all keys are then allowed.
-    async fn count_fitting(
-        &mut self,
-        sizes: &[u64],
-        terminal: Terminal,
-        question: &Mutex<()>,
-    ) -> Result<usize> {
-        if !self.minds_memory {
-            return Ok(sizes.len());
-        }
-
-        let info = Info::parse(&self.server.call_for_text(&["INFO", "memory"]).await?);
-        let Some(memory) = MemoryUse::from_info(&info).filter(|memory| memory.limit.is_some()) else {
-            self.minds_memory = false;
-            return Ok(sizes.len());
+    /// Returns how many of the next keys fit into the free memory of the server. If none fits, the person must accept that the server gets
+    /// full, and all keys are then allowed.
+    async fn count_fitting(&mut self, session: &Session, keys: &[(&SavedKey, bool)]) -> Result<usize> {
+        let info = self.server.read_info().await?;
+        let Some(memory) = MemoryUse::from_info(&info) else { return Ok(keys.len()) };
+        let bounds =
+            Vec::from_iter(keys.iter().map(|(key, _)| bound_memory(&key.name, &key.value, key.memory)));
+        let needed = match count_fitting(memory, &bounds) {
+            Ok(count) => return Ok(count),
+            Err(needed) => needed,
         };
 
-        if let Some((size @ MEASURED_SIZE.., used)) = self.last_single.take() {
-            self.growth = self.growth.max(memory.used.saturating_sub(used).div_ceil(size)).min(MAX_GROWTH);
+        let mut text = describe_overflow(&self.server.target, memory, needed, &info);
+        let is_unmeasured = keys.first().is_some_and(|(key, _)| key.memory.is_none());
+        if is_unmeasured && !memory.is_full() {
+            text = format!("{text} {MEASURE_KEYS}");
         }
-        if let count @ 1.. = count_fitting(memory, sizes, self.growth) {
-            self.last_single = (count == 1).then_some((sizes[0], memory.used));
-            return Ok(count);
-        }
-
-        let info = self.server.read_info().await?;
-        let _turn = question.lock().await;
-        terminal.confirm_harm(describe_overflow(&self.server.target, memory, &info)).await?;
+        session.terminal.accept_risk(text)?;
 
         self.minds_memory = false;
-        Ok(sizes.len())
+        Ok(keys.len())
     }
 }

@@ -17,6 +17,9 @@ pub(crate) const KEY: &str = "KEY";
 /// Commands that are sent for each key.
 pub(crate) type KeyCommands = &'static [&'static [&'static str]];
 
+/// The name of a key, and its bytes of memory; 0 if it was not found.
+pub(crate) type MeasuredKey = (Vec<u8>, u64);
+
 /// The largest value that is read, whatever the server reports.
 const MAX_VALUE_BYTES: u64 = 8 << 30;
 
@@ -54,12 +57,16 @@ impl ScanPage {
 pub(crate) async fn read_keys(
     server: &mut Connection,
     info: &Info,
-    names: &[&[u8]],
+    keys: &[MeasuredKey],
     importing: &SlotSet,
 ) -> Result<Vec<SavedKey>> {
     let (commands, start) = choose_reading_commands(server, info).await?;
-    let replies = call_for_keys(server, commands, names, importing).await?;
-    collect_keys(server, names, replies, start)
+    let replies = call_for_keys(server, commands, &list_names(keys), importing).await?;
+    collect_keys(server, keys, replies, start)
+}
+
+pub(super) fn list_names(keys: &[MeasuredKey]) -> Vec<&[u8]> {
+    keys.iter().map(|(name, _)| &name[..]).collect()
 }
 
 /// The commands that read the value and the expiry of a key, and the milliseconds to add to that expiry.
@@ -75,21 +82,22 @@ pub(super) async fn choose_reading_commands(
     }
 }
 
-/// Pairs each name with its two replies: the value, and the expiry in milliseconds after `start`.
+/// Pairs each key with its two replies: the value, and the expiry in milliseconds after `start`.
 pub(super) fn collect_keys(
     server: &Connection,
-    names: &[&[u8]],
+    measured: &[MeasuredKey],
     replies: Vec<Reply>,
     start: u64,
 ) -> Result<Vec<SavedKey>> {
     let mut replies = replies.into_iter();
-    let mut keys = Vec::with_capacity(names.len());
-    for name in names {
+    let mut keys = Vec::with_capacity(measured.len());
+    for (name, bytes) in measured {
         match (replies.next(), replies.next()) {
             (Some(Reply::Nil), _) | (_, Some(Reply::Nil | Reply::Int(-2))) => {}
             (Some(Reply::Bulk(value)), Some(Reply::Int(time))) => {
                 let expires_at = u64::try_from(time).map_or(0, |time| start + time);
-                keys.push(SavedKey { name: name.to_vec(), expires_at, value });
+                let memory = (*bytes > 0).then_some(*bytes);
+                keys.push(SavedKey { name: name.clone(), expires_at, value, memory });
             }
             _ => return Err(server.reject_reply("DUMP")),
         }

@@ -4,12 +4,10 @@ mod receipts;
 mod tally;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 use std::time::Instant;
 
 use futures_util::future::join_all;
 use itertools::Itertools;
-use tokio::sync::Mutex;
 
 use super::owner::{Outcome, Owner};
 use crate::error::{RepairError, Result};
@@ -20,17 +18,11 @@ use rce_cluster::model::address::Target;
 use rce_cluster::model::formats::format_keys;
 use rce_cluster::model::reply::Reply;
 use rce_cluster::model::slots::compute_slot;
-use rce_diagnosis::operations::huge_keys::{KeySize, choose_node_timeout};
+use rce_diagnosis::operations::huge_keys::choose_node_timeout;
 use rce_diagnosis::operations::routes::{Route, Routes, list_owners_awaiting_coverage};
 use rce_diagnosis::operations::topology::set::FULL_COVERAGE;
 use receipts::Receipts;
 pub(crate) use tally::Tally;
-
-/// The default of `proto-max-bulk-len`.
-const LONGEST_VALUE: u64 = 512 << 20;
-
-/// The most keys that the source of a migrating slot may have. One command lists them all, and blocks that source meanwhile.
-const MAX_UNMOVED_KEYS: u64 = 100_000;
 
 /// Restores keys to a cluster. It follows slot migrations, and waits for slots that are not served at the moment.
 pub(crate) struct Restorer {
@@ -39,8 +31,6 @@ pub(crate) struct Restorer {
     /// The keys that the source of a migrating slot still had, by database and slot. They are listed with `CLUSTER GETKEYSINSLOT`,
     /// because `EXISTS` would get an `ASK` error for every other key.
     unmoved: BTreeMap<(u32, u16), BTreeSet<Vec<u8>>>,
-    /// Keeps the transfers to several primaries from asking the person at the same time.
-    question: Mutex<()>,
     receipts: Receipts,
     progress: Progress,
     /// The number of all keys; 0 if it is unknown.
@@ -66,7 +56,6 @@ impl Restorer {
             routes: Routes::from_view(&session.view),
             owners: BTreeMap::new(),
             unmoved: BTreeMap::new(),
-            question: Default::default(),
             receipts: Receipts::default(),
             progress: Progress::new(session.terminal),
             total,
@@ -169,7 +158,7 @@ impl Restorer {
                     indices.push(index);
                     share.push((*key, needs_asking));
                     self.receipts.record(slot, target, database, key);
-                    let timeout = choose_node_timeout(&session.view, target, KeySize::from_dump(&key.value));
+                    let timeout = choose_node_timeout(&session.view, target, key.classify());
                     session.raise_timeout_in_way_forward(timeout);
                 }
                 Err(outcome) => results.push((vec![index], Ok(vec![outcome]))),
@@ -184,17 +173,17 @@ impl Restorer {
         }
 
         let session = &*session;
-        let question = &self.question;
-        let transfers = shares.into_iter().map(|(target, (indices, share))| {
+        let transfers = self.receipts.replicas.iter_mut().filter_map(|(target, replicas)| {
+            let (indices, share) = shares.remove(target)?;
             let known = self.owners.remove(target);
-            async move {
+            Some(async move {
                 let mut owner = match connect(session, target, known).await {
                     Ok(owner) => owner,
                     Err(error) => return (None, (indices, Err(error))),
                 };
-                let outcomes = owner.restore(database, &share, session.terminal, question).await;
+                let outcomes = owner.restore(session, replicas, database, &share).await;
                 (Some(owner), (indices, outcomes))
-            }
+            })
         });
 
         for (owner, result) in join_all(transfers).await {
@@ -213,11 +202,13 @@ impl Restorer {
         let mut owner = connect(session, target, self.owners.remove(target)).await?;
         owner.server.select(database).await?;
         let count = owner.server.call_for_count(&["CLUSTER", "COUNTKEYSINSLOT", &slot.to_string()]).await?;
-        if count > MAX_UNMOVED_KEYS {
+        // One command lists them all, and blocks the source meanwhile.
+        let most = 2 * owner.room.choose_listed_keys();
+        if count > most {
             return Err(RepairError::Failed(format!(
                 "Slot {slot} is migrating, and {target} still has {} in it. A restore works with at most {}. Finish the migration first.",
                 format_keys(count),
-                format_keys(MAX_UNMOVED_KEYS)
+                format_keys(most)
             )));
         }
         let reply = owner
@@ -264,11 +255,8 @@ impl Restorer {
 }
 
 async fn connect(session: &Session, target: &Target, known: Option<Owner>) -> Result<Owner> {
-    if let Some(owner) = known {
-        return Ok(owner);
+    match known {
+        Some(owner) => Ok(owner),
+        None => Owner::connect(session, target).await,
     }
-    let snapshot = session.view.snapshots().find(|snapshot| snapshot.target == *target);
-    let longest_value =
-        snapshot.and_then(|node| node.unsigned_setting("proto-max-bulk-len")).unwrap_or(LONGEST_VALUE);
-    Ok(Owner::new(session.connect(target).await?, Arc::clone(&session.view), longest_value))
 }

@@ -1,4 +1,4 @@
-//! Reads the keys of a server with SCAN and DUMP, so that the replies in flight fit into its free memory.
+//! Reads the keys of a server with SCAN and DUMP, so that the replies in flight fit into its free memory and its limits for clients.
 
 mod round_trip;
 
@@ -6,27 +6,27 @@ use std::collections::VecDeque;
 use std::mem::take;
 use std::sync::Arc;
 
-use super::reads::expect_size;
-use super::sizes::{classify_key, count_within};
+use super::reads::{MeasuredKey, expect_size};
+use super::sizes::classify_key;
 use crate::connection::{Connection, LONG_REPLY_TIMEOUT};
-use crate::error::Result;
+use crate::error::{RepairError, Result};
 use crate::key_file::batch::{Batch, HugeKey, SavedKey, quote_key};
 use crate::session::Session;
 use crate::terminal::{Progress, Terminal};
+use rce_cluster::model::check_limits::risky_settings::OUTPUT_BUFFER_LIMIT;
 use rce_cluster::model::cluster_view::ClusterView;
-use rce_cluster::model::formats::format_bytes;
+use rce_cluster::model::formats::{format_bytes, format_seconds};
 use rce_cluster::model::info::Info;
 use rce_cluster::model::server_version::Feature;
 use rce_cluster::model::slots::SlotSet;
 use rce_cluster::shard::MemoryUse;
+use rce_diagnosis::operations::decision::Harm;
 use rce_diagnosis::operations::huge_keys::{HUGE_BYTES, find_pause};
 use rce_diagnosis::operations::key_access::list_databases;
-use rce_diagnosis::operations::reply_room::{BATCH_BYTES, ReplyRoom};
+use rce_diagnosis::operations::reply_room::{BATCH_BYTES, CLIENT_MEMORY, ReplyRoom};
+use rce_diagnosis::operations::room::count_within;
 use rce_diagnosis::operations::server_state::count_keys;
 use round_trip::{RequestedValues, Scan, ValueTiming};
-
-/// The name of a key, and its bytes of memory.
-type Listed = (Vec<u8>, u64);
 
 /// Reads all keys of a server in batches. After an error reply, the same batch can be read again.
 pub(crate) struct KeyScanner {
@@ -44,13 +44,15 @@ pub(crate) struct KeyScanner {
     databases: VecDeque<u32>,
     scan: Scan,
     /// The keys that were measured, and whose values are not requested yet.
-    listed: VecDeque<Listed>,
+    listed: VecDeque<MeasuredKey>,
     requested: Option<RequestedValues>,
     /// The keys that were read, and are in no batch yet.
     received: Vec<SavedKey>,
     room: ReplyRoom,
     /// Whether the server replies to MEMORY USAGE.
     has_sizes: bool,
+    /// The seconds for which the person has agreed that a huge key blocks the server.
+    agreed_seconds: u64,
 }
 
 impl KeyScanner {
@@ -63,14 +65,7 @@ impl KeyScanner {
             return Err(error);
         }
 
-        let mut room = ReplyRoom::from_info(info);
-        if room.has_limit() && info.text("role") != Some("master") {
-            room.ignores_limit = match server.read_setting("replica-ignore-maxmemory").await {
-                Err(error) if error.is_unavailable() => true,
-                value => value?.as_deref() != Some("no"),
-            };
-        }
-
+        let room = read_room(&mut server, info).await?;
         Ok(Self {
             server,
             importing: SlotSet::new(),
@@ -86,6 +81,7 @@ impl KeyScanner {
             received: Vec::new(),
             room,
             has_sizes: true,
+            agreed_seconds: 0,
         })
     }
 
@@ -105,7 +101,7 @@ impl KeyScanner {
         Ok(Batch { libraries, ..Batch::default() })
     }
 
-    /// Refuses a server with a key that does not fit into its free memory, unless the person accepts that. It reads no value.
+    /// Refuses a server with a key that does not fit into its free memory or its limits for clients, unless the person accepts that. It reads no value.
     pub(crate) async fn require_room(&mut self) -> Result<()> {
         let Some(limit) = self.room.limit_key() else { return Ok(()) };
         for database in list_databases(&self.info) {
@@ -181,19 +177,34 @@ impl KeyScanner {
     }
 
     /// Makes sure that a key which needs a batch of its own does no harm that the person has not accepted.
-    async fn prepare_large_key(&mut self, key @ (name, bytes): &Listed) -> Result<()> {
+    async fn prepare_large_key(&mut self, key @ (name, bytes): &MeasuredKey) -> Result<()> {
         self.require_room_for(key).await?;
         expect_size(&mut self.server, *bytes);
 
         let size = classify_key(&mut self.server, name, *bytes, &self.importing).await?;
         if let Some(pause) = find_pause(&self.view, &self.server.target, &quote_key(name), size) {
-            self.terminal.confirm_harm(pause).await?;
+            self.confirm_pause(pause, size.estimate_seconds()).await?;
             self.server.patience = LONG_REPLY_TIMEOUT;
         }
         Ok(())
     }
 
-    async fn require_room_for(&mut self, (name, bytes): &Listed) -> Result<()> {
+    /// Names a huge key, and asks. The answer also counts for further keys that block the server no longer.
+    async fn confirm_pause(&mut self, pause: Harm, seconds: u64) -> Result<()> {
+        match pause {
+            Harm::Risk(text) => return self.terminal.accept_risk(text),
+            Harm::Caution(text) => self.terminal.print(&format!("Caution: {text}")),
+        }
+
+        if seconds > self.agreed_seconds {
+            let time = format_seconds(seconds as f64);
+            self.terminal.ask(&format!("Read it, and other keys that take up to {time}?")).await?;
+            self.agreed_seconds = seconds;
+        }
+        Ok(())
+    }
+
+    async fn require_room_for(&mut self, (name, bytes): &MeasuredKey) -> Result<()> {
         self.update_room().await?;
         if self.room.limit_key().is_some_and(|limit| *bytes > limit) {
             self.accept_excess(&format!("The key {} has {}", quote_key(name), format_bytes(*bytes)))?;
@@ -204,18 +215,18 @@ impl KeyScanner {
     /// Refuses to exceed the free memory, unless the person accepts that. That answer counts for all further keys.
     fn accept_excess(&mut self, subject: &str) -> Result<()> {
         self.terminal.accept_risk(self.room.describe_excess(subject, &self.server.target))?;
-        self.room.ignores_limit = true;
+        self.room.allows_excess = true;
         Ok(())
     }
 
     async fn update_room(&mut self) -> Result<()> {
-        if self.room.has_limit() {
+        if self.room.has_maxmemory() {
             self.room.update(&Info::parse(&self.server.call_for_text(&["INFO", "memory"]).await?));
         }
         Ok(())
     }
 
-    async fn list_keys_above(&mut self, database: u32, limit: u64) -> Result<Vec<Listed>> {
+    async fn list_keys_above(&mut self, database: u32, limit: u64) -> Result<Vec<MeasuredKey>> {
         self.server.select(database).await?;
         let mut progress = Progress::new(self.terminal);
         let mut large = Vec::new();
@@ -228,4 +239,20 @@ impl KeyScanner {
         }
         Ok(large)
     }
+}
+
+/// Reads the settings that limit the replies of a server. The server need not be a member, so no poll may have them.
+async fn read_room(server: &mut Connection, info: &Info) -> Result<ReplyRoom> {
+    let mut read = async |name| match server.read_setting(name).await {
+        Err(RepairError::Denied { .. } | RepairError::ErrorReply { .. }) => Ok(None),
+        result => result,
+    };
+
+    let client_memory = read(CLIENT_MEMORY).await?;
+    let output_limits = read(OUTPUT_BUFFER_LIMIT).await?;
+    let mut room = ReplyRoom::new(info, client_memory.as_deref(), output_limits.as_deref());
+    if room.has_maxmemory() && info.text("role") != Some("master") {
+        room.ignores_maxmemory = read("replica-ignore-maxmemory").await?.as_deref() != Some("no");
+    }
+    Ok(room)
 }

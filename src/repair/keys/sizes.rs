@@ -8,16 +8,16 @@ use crate::error::Result;
 use rce_cluster::model::reply::Reply;
 use rce_cluster::model::slots::SlotSet;
 use rce_diagnosis::operations::huge_keys::{HUGE_BYTES, KeySize};
+use rce_diagnosis::operations::room::count_within;
 
-/// The first measurement looks at a limited number of elements of each key, so that a pipeline of large keys does not block the server.
-pub(super) const ESTIMATE: KeyCommands = &[&["MEMORY", "USAGE", KEY, "SAMPLES", "1024"]];
-const MEASURE: KeyCommands = &[&["MEMORY", "USAGE", KEY, "SAMPLES", "0"]];
+/// The first measurement looks at few elements of each key, because a server runs hundreds of these commands without a pause.
+pub(super) const ESTIMATE: KeyCommands = &[&["MEMORY", "USAGE", KEY, "SAMPLES", "512"]];
 
-/// A key with more elements than that has at least this many bytes. Such a key is measured again, with all its elements.
+/// The second measurement is exact for most keys. Looking at all of four million elements would block a server for a second.
+const MEASURE: KeyCommands = &[&["MEMORY", "USAGE", KEY, "SAMPLES", "50000"]];
+
+/// A key with more elements than [`ESTIMATE`] looks at has at least this many bytes. Such a key is measured again.
 const SAMPLED_BYTES: u64 = 8 << 10;
-
-/// A key of this size keeps its estimate, because looking at all its elements would block the server.
-const UNMEASURABLE_BYTES: u64 = 256 << 20;
 
 /// Returns the bytes of memory of each key, or 0 if it is gone. `importing` are the slots that need `ASKING`.
 pub(crate) async fn measure_keys(
@@ -37,7 +37,11 @@ pub(super) async fn correct_estimates(
     importing: &SlotSet,
 ) -> Result<Vec<u64>> {
     let mut sizes = estimates.iter().map(to_bytes).collect_vec();
-    let sampled = estimates.iter().positions(needs_correction).collect_vec();
+    let large = estimates.iter().positions(needs_correction).collect_vec();
+    let large_names = large.iter().map(|index| names[*index]).collect_vec();
+    let are_strings = find_strings(server, &large_names, importing).await?;
+    let collections = large.into_iter().zip(are_strings).filter(|(_, is_string)| !is_string);
+    let sampled = collections.map(|(index, _)| index).collect_vec();
 
     let mut rest = &sampled[..];
     while !rest.is_empty() {
@@ -52,23 +56,18 @@ pub(super) async fn correct_estimates(
     Ok(sizes)
 }
 
-/// Whether [`correct_estimates`] measures a key again, by its reply to [`ESTIMATE`].
+/// Whether [`correct_estimates`] may measure a key again, by its reply to [`ESTIMATE`].
 pub(super) fn needs_correction(estimate: &Reply) -> bool {
-    (SAMPLED_BYTES..UNMEASURABLE_BYTES).contains(&to_bytes(estimate))
+    to_bytes(estimate) >= SAMPLED_BYTES
 }
 
-/// Counts the leading sizes whose sum stays within `limit`. The first one always counts.
-pub(crate) fn count_within(sizes: impl Iterator<Item = u64>, limit: u64) -> usize {
-    let mut sum = 0;
-    let mut count = 0;
-    for size in sizes {
-        sum += size;
-        if sum > limit && count > 0 {
-            break;
-        }
-        count += 1;
+/// Returns for each key whether it is known to be a string.
+async fn find_strings(server: &mut Connection, names: &[&[u8]], importing: &SlotSet) -> Result<Vec<bool>> {
+    match call_for_keys(server, &[&["TYPE", KEY]], names, importing).await {
+        Ok(replies) => Ok(replies.iter().map(|reply| reply.text() == Some("string")).collect()),
+        Err(error) if error.is_unavailable() => Ok(vec![false; names.len()]),
+        Err(error) => Err(error),
     }
-    count
 }
 
 /// Adds the type to the `bytes` of a key, if the key is huge.
@@ -82,13 +81,8 @@ pub(crate) async fn classify_key(
         return Ok(KeySize::InMemory(bytes));
     }
 
-    match call_for_keys(server, &[&["TYPE", KEY]], &[name], importing).await {
-        Ok(replies) if replies.iter().all(|reply| reply.text() == Some("string")) => {
-            Ok(KeySize::String(bytes))
-        }
-        Err(error) if !error.is_unavailable() => Err(error),
-        _ => Ok(KeySize::InMemory(bytes)),
-    }
+    let is_string = find_strings(server, &[name], importing).await? == [true];
+    Ok(if is_string { KeySize::String(bytes) } else { KeySize::InMemory(bytes) })
 }
 
 fn to_bytes(usage: &Reply) -> u64 {

@@ -6,13 +6,14 @@ use std::time::Instant;
 use tokio::time::sleep;
 
 use super::census::take_census;
-use super::migrate::{BATCH_KEYS, Key, LISTED_KEYS, Migration, count_keys};
+use super::migrate::{BATCH_KEYS, Key, Migration, count_keys};
 use super::moving_keys::MovingKeys;
 use super::plans::{Attempts, CHANGED, REPEAT, agree, carry_out, run_plan, send};
 use crate::connection::LONG_REPLY_TIMEOUT;
 use crate::error::{RepairError, Result};
 use crate::keys::foreign_keys::count_keys_in;
-use crate::keys::reads::read_keys;
+use crate::keys::reads::{MeasuredKey, read_keys};
+use crate::keys::sizes::measure_keys;
 use crate::replicas::Replicas;
 use crate::session::{NODE_WAIT, PAUSE, Session};
 use crate::terminal::Progress;
@@ -166,7 +167,7 @@ async fn move_slots(
             // The keys that have moved are gone from the owner, so each list has the next ones. The count ends the loop even if some stay.
             let mut unlisted = count_keys(&mut migration.owner, slot).await?;
             while unlisted > 0 {
-                let count = unlisted.min(LISTED_KEYS);
+                let count = unlisted.min(migration.room.choose_listed_keys());
                 unlisted -= count;
                 let keys = migration.list_keys(slot, count).await?;
                 let doubles = migration.find_doubles(slot, &keys).await?;
@@ -211,7 +212,7 @@ async fn move_batch(
     session: &mut Session,
     migration: &mut Migration,
     replicas: &mut Replicas,
-    keys: &[(Key, u64)],
+    keys: &[MeasuredKey],
     replaces: bool,
 ) -> Result<()> {
     if session.has_backup() {
@@ -259,7 +260,9 @@ async fn save_doubles(
 
     // The keys are read one at a time, because a key is usually on both nodes when it was too large for MIGRATE.
     for name in doubles {
-        let keys = read_keys(&mut migration.target, &info, &[name], &SlotSet::all()).await?;
+        let sizes = measure_keys(&mut migration.target, &[name], &SlotSet::all()).await?;
+        let measured = Vec::from_iter(sizes.into_iter().map(|bytes| (name.clone(), bytes)));
+        let keys = read_keys(&mut migration.target, &info, &measured, &SlotSet::all()).await?;
         session.save_dropped(&target.to_string(), &origin, migration.database, &keys).await?;
     }
     Ok(())

@@ -7,7 +7,7 @@ use super::servers::read_port;
 use crate::connection::{Connection, LONG_REPLY_TIMEOUT};
 use crate::error::{RepairError, Result};
 use crate::key_file::batch::SavedKey;
-use crate::keys::reads::{expect_size, read_keys};
+use crate::keys::reads::{MeasuredKey, expect_size, read_keys};
 use crate::keys::sizes::measure_keys;
 use crate::session::Session;
 use rce_cluster::model::address::Address;
@@ -25,9 +25,6 @@ pub(super) const BATCH_KEYS: usize = 100;
 /// The most bytes of keys in one `MIGRATE`, during which the clients of both nodes wait.
 const MIGRATED_BYTES: u64 = 1 << 20;
 
-/// The most names of keys that are listed at once, so that the memory does not grow with a slot.
-pub(super) const LISTED_KEYS: u64 = 50_000;
-
 pub(super) type Key = Vec<u8>;
 
 /// The two ends of a migration.
@@ -39,6 +36,8 @@ pub(super) struct Migration {
     pub(super) timeout: Duration,
     /// The reply of the owner to `INFO` at the start.
     pub(super) info: Info,
+    /// What limits the replies of the owner.
+    pub(super) room: ReplyRoom,
     /// The selected database of both connections.
     pub(super) database: u32,
     /// The arguments of `MIGRATE` for the login. They contain the password.
@@ -63,8 +62,9 @@ impl Migration {
 
         let timeout = compute_migrate_timeout(&session.view);
         let info = owner.read_info().await?;
+        let room = ReplyRoom::from_poll(&info, session.find_snapshot(&owner.target));
         owner.patience += timeout;
-        Ok(Self { owner, target, address, timeout, info, database: 0, login })
+        Ok(Self { owner, target, address, timeout, info, room, database: 0, login })
     }
 
     /// Selects a database on both nodes. `MIGRATE` would put the keys of a database that the target lacks into another one.
@@ -75,7 +75,7 @@ impl Migration {
     }
 
     /// Lists the first `count` keys of a slot on the owner, each with its size in bytes.
-    pub(super) async fn list_keys(&mut self, slot: u16, count: u64) -> Result<Vec<(Key, u64)>> {
+    pub(super) async fn list_keys(&mut self, slot: u16, count: u64) -> Result<Vec<MeasuredKey>> {
         if count == 0 {
             return Ok(Vec::new());
         }
@@ -90,7 +90,7 @@ impl Migration {
     }
 
     /// Adds to each name the size of that key on the owner, in bytes.
-    pub(super) async fn add_sizes(&mut self, names: Vec<Key>) -> Result<Vec<(Key, u64)>> {
+    pub(super) async fn add_sizes(&mut self, names: Vec<Key>) -> Result<Vec<MeasuredKey>> {
         let mut sizes = Vec::with_capacity(names.len());
         for batch in names.chunks(BATCH_KEYS) {
             let batch = Vec::from_iter(batch.iter().map(Vec::as_slice));
@@ -100,7 +100,7 @@ impl Migration {
     }
 
     /// Finds those of the owner's `keys` in a slot that the target has, too. If one were missed, `MIGRATE` would refuse to overwrite it.
-    pub(super) async fn find_doubles(&mut self, slot: u16, keys: &[(Key, u64)]) -> Result<BTreeSet<Key>> {
+    pub(super) async fn find_doubles(&mut self, slot: u16, keys: &[MeasuredKey]) -> Result<BTreeSet<Key>> {
         let mut doubles = BTreeSet::new();
         if count_keys(&mut self.target, slot).await? == 0 {
             return Ok(doubles);
@@ -121,11 +121,11 @@ impl Migration {
     /// sent with `REPLACE`.
     pub(super) fn choose_batch<'a>(
         &self,
-        keys: &'a [(Key, u64)],
+        keys: &'a [MeasuredKey],
         doubles: &BTreeSet<Key>,
-    ) -> &'a [(Key, u64)] {
+    ) -> &'a [MeasuredKey] {
         let replaces = keys.first().is_some_and(|(key, _)| doubles.contains(key));
-        let limit = ReplyRoom::from_info(&self.info).choose_batch_bytes().min(MIGRATED_BYTES);
+        let limit = self.room.choose_batch_bytes().min(MIGRATED_BYTES);
         let mut bytes = 0;
         let fitting = keys.iter().take(BATCH_KEYS).take_while(|(key, size)| {
             bytes += size;
@@ -135,17 +135,16 @@ impl Migration {
     }
 
     /// Reads keys of the owner.
-    pub(super) async fn read_batch(&mut self, keys: &[(Key, u64)]) -> Result<Vec<SavedKey>> {
+    pub(super) async fn read_batch(&mut self, keys: &[MeasuredKey]) -> Result<Vec<SavedKey>> {
         let usual = self.allow_time(keys);
         expect_size(&mut self.owner, keys.first().map_or(0, |(_, size)| *size));
-        let names = Vec::from_iter(keys.iter().map(|(key, _)| &key[..]));
-        let values = read_keys(&mut self.owner, &self.info, &names, &SlotSet::new()).await;
+        let values = read_keys(&mut self.owner, &self.info, keys, &SlotSet::new()).await;
         self.owner.patience = usual;
         values
     }
 
     /// Raises the timeout of the owner's connection if the first key is large. Returns the previous timeout, which the caller restores.
-    fn allow_time(&mut self, keys: &[(Key, u64)]) -> Duration {
+    fn allow_time(&mut self, keys: &[MeasuredKey]) -> Duration {
         let usual = self.owner.patience;
         if keys.first().is_some_and(|(_, size)| *size > MIGRATED_BYTES) {
             self.owner.patience = LONG_REPLY_TIMEOUT;
@@ -154,7 +153,7 @@ impl Migration {
     }
 
     /// Sends `MIGRATE` for these keys, with options such as `REPLACE`.
-    pub(super) async fn send_batch(&mut self, keys: &[(Key, u64)], options: &[&str]) -> Result<()> {
+    pub(super) async fn send_batch(&mut self, keys: &[MeasuredKey], options: &[&str]) -> Result<()> {
         let usual = self.allow_time(keys);
         let port = self.address.port.to_string();
         let database = self.database.to_string();

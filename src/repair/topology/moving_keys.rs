@@ -1,18 +1,17 @@
 //! Measures the keys that a migration has to move, before the person agrees to it.
 
-use super::migrate::{Key, LISTED_KEYS, Migration, count_keys};
+use super::migrate::{Migration, count_keys};
 use crate::error::Result;
 use crate::key_file::batch::quote_key;
-use crate::keys::reads::ScanPage;
+use crate::keys::reads::{MeasuredKey, ScanPage};
 use crate::keys::sizes::classify_key;
 use crate::session::Session;
 use crate::terminal::Progress;
-use rce_cluster::model::formats::format_keys;
+use rce_cluster::model::formats::{format_bytes, format_keys};
 use rce_cluster::model::slots::{SlotSet, compute_slot};
 use rce_diagnosis::operations::decision::Harm;
 use rce_diagnosis::operations::huge_keys::find_pause;
 use rce_diagnosis::operations::key_access::list_databases;
-use rce_diagnosis::operations::reply_room::ReplyRoom;
 
 /// The keys that the owner has in some slots, in all databases.
 #[derive(Default)]
@@ -20,7 +19,7 @@ pub(super) struct MovingKeys {
     pub(super) count: u64,
     /// Their memory. It can be too high, because `SCAN` can list a key twice.
     pub(super) bytes: u64,
-    /// The pauses that huge keys cause on both nodes.
+    /// The pauses that huge keys cause on both nodes, and what reading a key for the backup does to an owner with little room.
     pub(super) harms: Vec<Harm>,
 }
 
@@ -39,7 +38,7 @@ impl MovingKeys {
             for slot in slots.iter() {
                 let count = count_keys(&mut migration.owner, slot).await?;
                 this.count += count;
-                if count > LISTED_KEYS {
+                if count > migration.room.choose_listed_keys() {
                     large_slots.insert(slot);
                 } else {
                     let keys = migration.list_keys(slot, count).await?;
@@ -62,7 +61,7 @@ impl MovingKeys {
         migration: &mut Migration,
         slots: &SlotSet,
     ) -> Result<()> {
-        let room = ReplyRoom::from_info(&migration.info);
+        let room = migration.room;
         let mut progress = Progress::new(session.terminal);
         let mut measured = 0;
         let mut next = Some(0);
@@ -84,10 +83,22 @@ impl MovingKeys {
         &mut self,
         session: &Session,
         migration: &mut Migration,
-        keys: Vec<(Key, u64)>,
+        keys: Vec<MeasuredKey>,
     ) -> Result<()> {
         for (name, bytes) in keys {
             self.bytes += bytes;
+            if session.has_backup() && migration.room.limit_key().is_some_and(|limit| bytes > limit) {
+                let subject = format!("The key {} has {}", quote_key(&name), format_bytes(bytes));
+                let text = migration.room.describe_excess(&subject, &migration.owner.target);
+                self.harms.push(if migration.room.tolerates_excess() {
+                    Harm::Caution(text)
+                } else {
+                    Harm::Risk(text)
+                });
+                // One such key is enough to decide.
+                migration.room.allows_excess = true;
+            }
+
             let size = classify_key(&mut migration.owner, &name, bytes, &SlotSet::new()).await?;
             if !size.is_huge() {
                 continue;

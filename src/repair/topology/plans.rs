@@ -8,16 +8,16 @@ use itertools::Itertools;
 use tokio::time::sleep;
 
 use crate::connection::OPEN_CONNECTIONS;
-use crate::disks::{TEST_DISK, test_disks};
+use crate::disks::{announce_test, leave_out_tolerant, test_disks};
 use crate::error::{RepairError, Result};
 use crate::session::{PAUSE, Session};
 use crate::terminal::Progress;
-use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::formats::format_seconds;
 use rce_diagnosis::operations::server_state::Reliance;
 use rce_diagnosis::operations::topology::addresses::find_former_holder;
 use rce_diagnosis::operations::topology::plan::{Decision, NodeCommand, Plan, Stop};
+use rce_diagnosis::operations::topology::writers::list_tested_servers;
 
 /// Time after which the commands of a plan are sent again. It is shorter than the five seconds after which a `CLUSTER FAILOVER`
 /// expires.
@@ -68,11 +68,8 @@ pub(super) async fn agree<T: PartialEq>(
     }
 
     let limit = if session.terminal.is_dry_run { usize::MAX } else { PRINTED_COMMANDS };
-    let mut announcement = plan.announce(limit);
-    let tested = Vec::from_iter(plan.list_writing_servers(&session.view).iter().map(Target::to_string));
-    if !tested.is_empty() {
-        announcement.commands.insert(0, (tested, TEST_DISK.join(" ")));
-    }
+    let tested = leave_out_tolerant(session, list_tested_servers(&session.view, &plan)).await;
+    let announcement = announce_test(plan.announce(limit), &session.view, &tested);
 
     let has_asked = session.confirm(&announcement).await?;
     if has_asked {
@@ -85,7 +82,7 @@ pub(super) async fn agree<T: PartialEq>(
         plan = new;
     }
 
-    test_disks(session, &plan.list_writing_servers(&session.view)).await?;
+    test_disks(session, &tested).await?;
     Ok(Some(plan))
 }
 

@@ -123,7 +123,7 @@ fn dead_node_is_found_by_its_address_and_its_id() {
 #[test]
 fn full_node_gets_small_batches() {
     let bytes = |limit: u64| {
-        ReplyRoom::from_info(&Info::parse(&format!("used_memory:1000000\r\nmaxmemory:{limit}\r\n")))
+        ReplyRoom::new(&Info::parse(&format!("used_memory:1000000\r\nmaxmemory:{limit}\r\n")), None, None)
             .choose_batch_bytes()
     };
     assert_eq!([0, 1, 1_000_000_000].map(bytes), [4 << 20, 32 << 10, 4 << 20]);
@@ -133,10 +133,24 @@ fn full_node_gets_small_batches() {
 fn only_a_cache_that_evicts_anyway_gets_larger_batches_while_it_is_full() {
     let limits = |evicted: u64| {
         let info = format!("used_memory:1000000\r\nmaxmemory:1000000\r\nevicted_keys:{evicted}\r\n");
-        let room = ReplyRoom::from_info(&Info::parse(&info));
+        let room = ReplyRoom::new(&Info::parse(&info), None, None);
         (room.choose_batch_bytes(), room.choose_scanned_keys(None), room.choose_lookups())
     };
     assert_eq!([0, 1].map(limits), [(32 << 10, 64, 256), (128 << 10, 256, 1024)]);
+}
+
+#[test]
+fn lowest_limit_for_clients_decides_on_batches_and_keys() {
+    let info = Info::parse("used_memory:40000000\r\nmaxmemory:100000000\r\nmem_clients_normal:1000000\r\n");
+    let limits = |client_memory, output_limits| {
+        let room = ReplyRoom::new(&info, Some(client_memory), Some(output_limits));
+        (room.choose_batch_bytes(), room.limit_key())
+    };
+
+    assert_eq!(limits("0", "normal 0 0 0 slave 1000 100 60"), (4 << 20, None));
+    assert_eq!(limits("5%", "normal 0 0 0"), (500_000, Some(3_000_000)));
+    assert_eq!(limits("9000000", "normal 4000000 2000000 10"), (250_000, Some(1_500_000)));
+    assert_eq!(limits("1000000", "normal 0 0 0"), (16 << 10, Some(16 << 10)));
 }
 
 #[test]

@@ -8,10 +8,11 @@ use super::assign::Census;
 use super::plan::{Decision, NodeCommand, Plan, Stop, find_replying, list_nodes};
 use super::requirements::require_agreement;
 use crate::operations::decision::Harm;
-use crate::operations::room::describe_overflow;
+use crate::operations::room::{add_rounding, describe_overflow, has_evicted, measure_spare_room};
 use rce_cluster::model::cluster_nodes::{NodeId, OpenSlot, SlotDirection};
 use rce_cluster::model::cluster_view::{ClusterView, Member, find_hidden_owners};
 use rce_cluster::model::plural::format_count;
+use rce_cluster::model::server_version::Feature;
 use rce_cluster::model::slots::SlotSet;
 use rce_cluster::shard::{MemoryUse, Presence, has_orphans_from_file, is_serving};
 
@@ -21,14 +22,25 @@ pub fn compute_migrate_timeout(view: &ClusterView) -> Duration {
 }
 
 /// What would happen to the target if it got keys that take `bytes` on their owner. Returns `None` if the target has room for them, or if
-/// its memory is not known.
+/// its memory is not known. That is only a caution for a cache that has evicted keys before.
 pub fn find_overflow(view: &ClusterView, target: &Member, bytes: u64) -> Option<Harm> {
     if bytes == 0 {
         return None;
     }
 
     let memory = MemoryUse::from_member(view, target)?;
-    (memory.measure_room()? < bytes).then_some(describe_overflow(target, memory, target.info()?))
+    let needed = add_rounding(bytes);
+    if needed <= measure_spare_room(memory)? {
+        return None;
+    }
+
+    let info = target.info()?;
+    let text = describe_overflow(target, memory, needed, info);
+    Some(if has_evicted(info) && !memory.refuses_when_full() {
+        Harm::Caution(text)
+    } else {
+        Harm::Risk(text)
+    })
 }
 
 /// Whether `node` has open slots, or is the peer in an open slot of `owner`. [`decide_keep`] needs the key counts of these nodes.
@@ -147,7 +159,21 @@ pub fn decide_move(view: &ClusterView, owner: NodeId, target: NodeId) -> Decisio
             .push(format!("If {target} has loaded an old file, keys that clients have deleted come back."));
     }
     plan.cautions.extend(describe_absent_nodes(view, &[owner, target]));
+    if !plan.terms.is_empty() {
+        plan.cautions.extend(describe_missed_keys(view, owner));
+    }
     Ok(plan)
+}
+
+/// Describes what the readers of replicas see during a migration. A replica that does not know the marks replies with nil for a key that
+/// has moved, where its primary redirects the client.
+fn describe_missed_keys(view: &ClusterView, owner: &Member) -> Option<String> {
+    let replicas = Vec::from_iter(view.followers(owner.id).filter(|replica| replica.is_up()));
+    if replicas.is_empty() || Feature::ReplicatedSlotMarks.is_in(owner.info()?) == Some(true) {
+        return None;
+    }
+
+    Some(format!("While a slot is open, clients that read from {} can miss its keys.", list_nodes(replicas)))
 }
 
 /// Writes the commands that close `slots` on primaries other than the two `named` nodes. A replaced source can return with open slots and

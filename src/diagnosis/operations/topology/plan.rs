@@ -45,19 +45,6 @@ impl<T> Plan<T> {
         Self { summary, commands, cautions: Vec::new(), risks: Vec::new(), introduced: Vec::new(), terms }
     }
 
-    /// Lists the servers that this plan makes write their `nodes.conf`. They exit if they cannot. A `CLUSTER` command changes the
-    /// topology, and each member writes that change to its file.
-    pub fn list_writing_servers(&self, view: &ClusterView) -> Vec<Target> {
-        let mut changes = self.commands.iter().filter(|command| command.words[0] == "CLUSTER").peekable();
-        if changes.peek().is_none() {
-            return Vec::new();
-        }
-
-        let members = view.members.iter().filter(|node| node.is_up()).filter_map(Member::replies_at);
-        let receivers = changes.map(|command| &command.target);
-        members.chain(receivers).chain(&self.introduced).sorted().dedup().cloned().collect()
-    }
-
     /// Builds the text that the person confirms, with at most `limit` different commands.
     pub fn announce(&self, limit: usize) -> Announcement {
         let mut announcement = Announcement::new(&self.summary);

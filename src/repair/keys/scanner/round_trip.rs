@@ -3,9 +3,12 @@
 //!
 //! The values come last in a round trip, because the next one does not depend on them. So it can be on its way while the server works.
 
-use super::{KeyScanner, Listed};
+use super::KeyScanner;
 use crate::error::Result;
-use crate::keys::reads::{KeyCalls, ScanPage, choose_reading_commands, collect_keys};
+use crate::key_file::batch::SavedKey;
+use crate::keys::reads::{
+    KeyCalls, MeasuredKey, ScanPage, choose_reading_commands, collect_keys, list_names,
+};
 use crate::keys::sizes::{ESTIMATE, correct_estimates, needs_correction};
 use crate::pipeline::Pipeline;
 use rce_cluster::model::info::Info;
@@ -44,7 +47,7 @@ pub(super) enum ValueTiming {
 
 /// Keys whose values were requested. Their replies are the next ones on the connection.
 pub(super) struct RequestedValues {
-    keys: Vec<Listed>,
+    keys: Vec<MeasuredKey>,
     calls: KeyCalls,
     /// The milliseconds to add to each expiry.
     start: u64,
@@ -58,7 +61,7 @@ impl KeyScanner {
         count: usize,
         timing: ValueTiming,
         scan: Option<&mut Scan>,
-    ) -> Result<Vec<Listed>> {
+    ) -> Result<Vec<MeasuredKey>> {
         let unmeasured = Vec::from_iter(scan.iter().flat_map(|scan| &scan.unmeasured).map(Vec::as_slice));
         let cursor = scan.as_ref().and_then(|scan| scan.cursor);
         let key_bytes = scan.as_ref().and_then(|scan| scan.measured_bytes.checked_div(scan.measured_keys));
@@ -67,7 +70,7 @@ impl KeyScanner {
 
         // The memory is read first, before the other replies count towards it.
         let mut pipeline = Pipeline::default();
-        let reads_memory = self.room.has_limit();
+        let reads_memory = self.room.has_maxmemory();
         if reads_memory {
             pipeline.push(&["INFO", "memory"]);
         }
@@ -103,7 +106,11 @@ impl KeyScanner {
 
         match calls.read(&mut self.server).await? {
             Ok(replies) => {
-                self.received.extend(collect_keys(&self.server, &list_names(&keys), replies, start)?);
+                for key in collect_keys(&self.server, &keys, replies, start)? {
+                    // Without MEMORY USAGE, the sizes were only assumed.
+                    let memory = if self.has_sizes { key.memory } else { None };
+                    self.received.push(SavedKey { memory, ..key });
+                }
                 Ok(Ok(()))
             }
             Err(error) => {
@@ -126,7 +133,7 @@ impl KeyScanner {
     }
 
     /// Pairs the unmeasured keys of a scan with their `sizes`, and lets the wanted keys of the next `page` take their place.
-    fn advance(&self, scan: &mut Scan, sizes: Vec<u64>, page: Option<ScanPage>) -> Vec<Listed> {
+    fn advance(&self, scan: &mut Scan, sizes: Vec<u64>, page: Option<ScanPage>) -> Vec<MeasuredKey> {
         scan.measured_keys += sizes.len() as u64;
         scan.measured_bytes += sizes.iter().sum::<u64>();
         let measured = scan.unmeasured.drain(..).zip(sizes).collect();
@@ -154,11 +161,7 @@ impl KeyScanner {
             }
         }
 
-        let keys_per_batch = if self.room.has_limit() { 1 } else { 10 };
+        let keys_per_batch = if self.room.has_maxmemory() { 1 } else { 10 };
         Ok(vec![self.room.choose_batch_bytes() / keys_per_batch; names.len()])
     }
-}
-
-fn list_names(keys: &[Listed]) -> Vec<&[u8]> {
-    keys.iter().map(|(name, _)| &name[..]).collect()
 }
