@@ -142,6 +142,7 @@ pub struct Shape {
     node_timeout_ms: u32,
     password: Option<String>,
     cli_options: String,
+    program: String,
 }
 
 impl Shape {
@@ -175,6 +176,12 @@ impl Shape {
         self
     }
 
+    /// Boots the nodes with another program as server.
+    pub fn program(mut self, program: &str) -> Self {
+        program.clone_into(&mut self.program);
+        self
+    }
+
     /// Boots the cluster and returns when `cluster_state` is ok on every node.
     pub fn boot(self) -> Cluster {
         let dir = TempDir::with_prefix("rce-cluster-").expect("temporary directory");
@@ -186,7 +193,7 @@ impl Shape {
 
         let counts = [self.primaries, self.replicas, ports.into()].map(|count| count.to_string());
         let mut command = script(&dir, &cli, "up", &counts.each_ref().map(String::as_str));
-        command.args(&self.conf).env("CLUSTER_HOST", self.host);
+        command.args(&self.conf).env("CLUSTER_HOST", self.host).env("REDIS_SERVER", &self.program);
         command.env("CLUSTER_NODE_TIMEOUT", self.node_timeout_ms.to_string());
         if let Some(password) = &self.password {
             command.env("REDISCLI_AUTH", password);
@@ -244,6 +251,7 @@ impl Cluster {
             node_timeout_ms: 5000,
             password: None,
             cli_options: String::new(),
+            program: server(),
         }
     }
 

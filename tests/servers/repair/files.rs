@@ -6,7 +6,9 @@ use std::process::Command;
 
 use redis::Value;
 
-use super::harness::{Client, Operator, boot, count_keys, has_databases, list_errors, write_keys};
+use super::harness::{
+    Client, Operator, boot, count_keys, has_databases, limit_memory, list_errors, write_keys,
+};
 use crate::common::real_servers::{Cluster, Standalone, cli, cli_program};
 
 const RELEASED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/keys-1.resp");
@@ -111,7 +113,7 @@ fn damaged_file_changes_nothing_that_is_not_reported() {
         (&renamed, "is damaged"),
         (&[&whole[..], &whole].concat(), "is damaged"),
         (b"REDIS0011", "is no file of `repair save`"),
-        (b"*2\r\n$4\r\nECHO\r\n$29\r\nredis-cluster-exporter keys 2\r\n", "newer version"),
+        (b"*2\r\n$4\r\nECHO\r\n$29\r\nredis-cluster-exporter keys 3\r\n", "newer version"),
     ] {
         fs::write(operator.path("bad"), bytes).unwrap();
         operator.run(&format!("restore bad {node} --yes")).expect(4, text);
@@ -159,6 +161,25 @@ fn released_file_with_an_origin_shows_it() {
     assert_eq!(cluster.cli(cluster.primary(0), &["GET", "{b}text"]), "value");
 
     operator.run(&call).expect(1, "are from another cluster");
+}
+
+#[test]
+fn released_file_with_the_memory_of_its_keys_is_restored_where_they_fit() {
+    skip_without_server!();
+    let cluster = boot(Cluster::of(3, 0));
+    let node = cluster.primary(0);
+    let operator = Operator::new();
+    let call = format!("restore {}/tests/released/keys-2.resp {node} --yes", env!("CARGO_MANIFEST_DIR"));
+
+    // The file has a string of 1 MB, whose DUMP has 12 kB.
+    limit_memory(&cluster, node, 2e6);
+    operator.run(&call).expect(1, "and they can need 1.3 MB");
+
+    cluster.all(&["FLUSHALL", "SYNC"]);
+    limit_memory(&cluster, node, 3e6);
+    operator.run(&call).expect(0, "5 keys restored");
+    assert_eq!(cluster.cli(node, &["STRLEN", "{b}zeros"]), "1000000");
+    assert_eq!(cluster.cli(cluster.primary(2), &["LRANGE", "{a}list", "0", "-1"]), "one\ntwo");
 }
 
 #[test]

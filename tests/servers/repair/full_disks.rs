@@ -1,8 +1,12 @@
 //! A server exits if it cannot write its `nodes.conf`. No operation may make it write that file while its disk is failing.
 
-use super::harness::{Operator, await_info, block_file, boot, count_keys};
+use itertools::Itertools;
+use tempfile::TempDir;
+
+use super::bystanders::hardships::{slow_down_disk, write_slow_server};
+use super::harness::{Client, Operator, await_info, block_file, boot, count_keys};
 use super::orphans::boot_with_orphans;
-use crate::common::real_servers::{Cluster, await_that, id};
+use crate::common::real_servers::{Cluster, await_that, id, server};
 
 /// The files that a node cannot write while its disk is broken.
 const FILES: [&str; 2] = ["dump.rdb", "nodes.conf"];
@@ -93,7 +97,8 @@ fn orphaned_keys_are_not_read_from_a_node_with_a_broken_disk() {
 fn no_node_is_forgotten_while_a_disk_is_broken_and_no_save_has_failed_yet() {
     skip_without_server!();
     let cluster = boot(Cluster::of(3, 1));
-    let node = cluster.primary(0);
+    // This primary loses its only replica, so its keys would be lost with it.
+    let node = cluster.primary(1);
     let ghost = id(&cluster, cluster.replica(1));
     cluster.kill(cluster.replica(1));
     await_that("the node has written the failure", || {
@@ -106,4 +111,62 @@ fn no_node_is_forgotten_while_a_disk_is_broken_and_no_save_has_failed_yet() {
         .expect(1, &format!("{node} cannot save its nodes.conf"));
 
     assert_eq!(cluster.cli(node, &["PING"]), "PONG");
+}
+
+/// Boots three shards, and returns when each replica has acknowledged a write.
+fn boot_replicated(program: &str) -> Cluster {
+    let cluster = Cluster::of(3, 1).program(program).boot();
+    for (shard, tag) in ["b", "c", "a"].iter().enumerate() {
+        let mut client = Client::new(cluster.primary(shard));
+        client.send(format!("SET {tag} value"));
+        assert_eq!(client.send("WAIT 1 60000"), redis::Value::Int(1));
+    }
+    cluster
+}
+
+/// The positions in the cluster of the nodes that have got the test of their disks.
+fn list_tested(cluster: &Cluster) -> Vec<usize> {
+    let is_tested = |node: &String| cluster.cli(node, &["INFO", "commandstats"]).contains("saveconfig");
+    cluster.nodes().iter().positions(is_tested).collect()
+}
+
+#[test]
+fn serving_primary_is_tested_only_without_a_replica_or_after_a_failed_save() {
+    skip_without_server!();
+    let cluster = boot_replicated(&server());
+    let ghost = id(&cluster, cluster.replica(1));
+    cluster.kill(cluster.replica(1));
+    break_disk(&cluster, cluster.primary(2));
+    repair_disk(&cluster, cluster.primary(2));
+
+    Operator::new().run(&format!("forget {ghost} --seed {} --yes", cluster.primary(0))).expect(0, "is gone");
+
+    assert_eq!(list_tested(&cluster), [1, 2, 3, 5]);
+}
+
+#[test]
+fn no_serving_primary_is_tested_after_a_slow_disk() {
+    skip_without_server!();
+    let directory = TempDir::new().unwrap();
+    let cluster = boot_replicated(&write_slow_server(&directory));
+    let ghost = id(&cluster, cluster.replica(1));
+    cluster.kill(cluster.replica(1));
+    slow_down_disk(&cluster, cluster.replica(0));
+
+    let call = format!("forget {ghost} --seed {} --yes", cluster.primary(0));
+    Operator::new().run(&call).expect(0, "is slow, so these primaries get no test");
+
+    assert_eq!(list_tested(&cluster), [3, 5]);
+}
+
+#[test]
+fn only_the_node_with_the_mark_is_tested_before_it_is_removed() {
+    skip_without_server!();
+    let cluster = boot(Cluster::of(3, 0));
+    let owner = cluster.primary(0);
+    Client::new(cluster.primary(1)).send(format!("CLUSTER SETSLOT 100 IMPORTING {}", id(&cluster, owner)));
+
+    Operator::new().run(&format!("close-slots {owner} --yes")).expect(0, "No slot of");
+
+    assert_eq!(list_tested(&cluster), [1]);
 }

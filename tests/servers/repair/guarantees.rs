@@ -5,7 +5,7 @@ use std::net::TcpListener;
 use std::process::Command;
 
 use super::harness::{
-    Client, Operator, Running, await_info, boot, count_keys, cut_link, setting, write_keys,
+    Client, Operator, Running, await_info, boot, count_keys, cut_link, limit_memory, setting, write_keys,
 };
 use crate::common::real_servers::{Cluster, await_that, id, set, signal};
 
@@ -135,6 +135,36 @@ fn restore_of_values_that_grow_leaves_room_for_the_application() {
 }
 
 /// `make long RUN=repair` also runs this test on Redis 6.2, which lacks the usual commands for each of these operations.
+#[test]
+fn restore_evicts_keys_only_from_a_cache_that_was_announced_as_full() {
+    skip_without_server!();
+    let cluster = boot(Cluster::of(1, 0));
+    let node = cluster.primary(0);
+    let operator = Operator::new();
+    let mut client = Client::new(node);
+    let fill = |prefix: &str, count: usize| {
+        let mut client = Client::new(node);
+        for number in 0..count {
+            client.send(format!("SET {prefix}{number} {}", "x".repeat(30_000)));
+        }
+    };
+    let count_evicted = || cluster.number(node, &["INFO"], "evicted_keys");
+    fill("saved", 300);
+    operator.run(&format!("save {node} keys --yes")).expect(0, "Saved 300 keys");
+    client.send("FLUSHALL SYNC");
+    limit_memory(&cluster, node, 5e6);
+
+    fill("live", 300);
+    let call = format!("restore keys {node}");
+    operator.run(&format!("{call} --dry-run")).expect(0, "is a full cache, and evicts other keys");
+    operator.run(&format!("{call} --yes")).expect(0, "300 keys restored");
+
+    client.send("FLUSHALL SYNC");
+    let evicted = count_evicted();
+    operator.run(&format!("{call} --yes")).expect(1, "has no memory for more keys");
+    assert_eq!(count_evicted(), evicted);
+}
+
 #[test]
 fn steps_for_a_split_brain_and_for_unassigned_slots_work_on_every_server() {
     skip_without_server!();

@@ -65,23 +65,33 @@ impl Operator {
         Running::start(command).wait()
     }
 
-    /// Rewrites a file of `save` as version 0.7.0 would have written it.
+    /// Rewrites a file of `save` as version 0.7.0 would have written it: with a shorter origin, and without the memory of the keys.
     pub(super) fn downgrade(&self, name: &str) {
         let bytes = std::fs::read(self.path(name)).unwrap();
-        let lines = Vec::from_iter(bytes.splitn(8, |byte| *byte == b'\n'));
-        let format_name = lines[4].trim_ascii();
-        let (origin, _) = str::from_utf8(lines[6]).unwrap().split_once(",\"slots\"").unwrap();
-        let rest = lines[7];
-        let last_command = rest.windows(4).rposition(|it| it == b"*2\r\n").unwrap();
-        let (keys, end) = rest.split_at(last_command);
-
-        let head = redis::cmd("EXISTS").arg(format_name).arg(format!("{origin}}}")).get_packed_command();
-        let body = [&head[..], keys].concat();
-        let mut checksum = flate2::Crc::new();
-        checksum.update(&body);
-        let digits = format!("{:08x}\r\n", checksum.sum());
-
-        let old = [&body[..], &end[..end.len() - digits.len()], digits.as_bytes()].concat();
+        let mut rest = &bytes[..];
+        let mut parser = redis::Parser::new();
+        let mut old = Vec::new();
+        loop {
+            let words: Vec<Vec<u8>> =
+                redis::from_redis_value(parser.parse_value(&mut rest).unwrap()).unwrap();
+            let text = String::from_utf8_lossy(words.last().unwrap());
+            match &words[0][..] {
+                b"EXISTS" => {
+                    let (origin, _) = text.split_once(",\"slots\"").unwrap();
+                    let head = ["redis-cluster-exporter keys 1", &format!("{origin}}}")];
+                    old.extend(redis::cmd("EXISTS").arg(&head).get_packed_command());
+                }
+                b"ECHO" => {
+                    let Some((count, _)) = text.split_once(" crc32=") else { continue };
+                    let mut checksum = flate2::Crc::new();
+                    checksum.update(&old);
+                    let end = format!("{count} crc32={:08x}", checksum.sum());
+                    old.extend(redis::cmd("ECHO").arg(end).get_packed_command());
+                    break;
+                }
+                _ => old.extend(redis::Cmd::new().arg(&words).get_packed_command()),
+            }
+        }
         std::fs::write(self.path(name), old).unwrap();
     }
 
@@ -290,6 +300,12 @@ pub(super) fn await_info(cluster: &Cluster, node: &str, name: &str, value: &str)
     await_that(&format!("{node} has {name}:{value}"), || {
         field(&cluster.cli(node, &["INFO"]), name).as_deref() == Some(value)
     });
+}
+
+/// Waits until the first replica has all writes of its primary.
+pub(super) fn await_replica(cluster: &Cluster) {
+    let offset = |node| cluster.number(node, &["INFO"], "master_repl_offset");
+    await_that("the replica has all writes", || offset(cluster.replica(0)) == offset(cluster.primary(0)));
 }
 
 /// Writes the keys `{tag}prefix1` and so on to the primary that owns the slot of the tag. With three primaries, the tags `b`, `c`

@@ -1,5 +1,5 @@
 //! The operations of `repair` on real servers. With `REPAIR=full`, a node is away in each way, and not only in one, and
-//! each read meets each hard node.
+//! each operation meets each hard node.
 
 /// Ends a test with a message if no server is installed. In CI, the test fails instead.
 macro_rules! skip_without_server {
@@ -11,6 +11,7 @@ macro_rules! skip_without_server {
 }
 
 mod backups;
+mod bystanders;
 mod cut_aof;
 mod disturbances;
 mod each;

@@ -8,8 +8,8 @@ use std::time::Duration;
 use itertools::Itertools;
 
 use super::harness::{
-    Client, Operator, Running, all_settings, await_info, block_file, is_long_run, limit_memory, list_owners,
-    unassign, write_keys,
+    Client, Operator, Running, all_settings, await_info, await_replica, block_file, is_long_run,
+    limit_memory, list_owners, unassign, write_keys,
 };
 use super::orphans::write_orphans;
 use crate::common::real_servers::{Cluster, await_that, field, id, set};
@@ -115,11 +115,6 @@ impl Hardship {
             }
         }
     }
-}
-
-fn await_replica(cluster: &Cluster) {
-    let offset = |node| cluster.number(node, &["INFO"], "master_repl_offset");
-    await_that("the replica has all writes", || offset(cluster.replica(0)) == offset(cluster.primary(0)));
 }
 
 /// All that a read must leave as it is on a node.

@@ -130,6 +130,35 @@ fn restore_reports_what_the_cluster_cannot_take() {
 }
 
 #[test]
+fn key_that_would_close_a_connection_is_left_out() {
+    skip_without_server!();
+    let cluster = boot(Cluster::of(1, 1).conf("repl-backlog-size 1mb"));
+    let node = cluster.primary(0);
+    let source = start_source(1);
+    let mut client = Client::new(&source.address);
+    client.send("CONFIG SET rdbcompression no");
+    client.send("SETRANGE large 3000000 x");
+    let mut writer = Client::new(node);
+    writer.send("SET live value");
+    writer.send("WAIT 1 60000");
+
+    for (setting, limit, usual) in [
+        ("maxmemory-clients", "2mb", "0"),
+        ("client-query-buffer-limit", "2mb", "1gb"),
+        ("client-output-buffer-limit", "replica 2mb 0 0", "replica 0 0 0"),
+    ] {
+        set(&cluster, node, setting, limit);
+        Operator::new()
+            .run(&format!("restore {} {node} --yes", source.address))
+            .expect(1, &format!("{setting} of {node}"));
+        set(&cluster, node, setting, usual);
+    }
+
+    assert_eq!(count_keys(&cluster, node), 2);
+    assert_eq!(cluster.number(node, &["INFO"], "sync_full"), 1.0);
+}
+
+#[test]
 fn restore_works_while_another_shard_is_down_and_sets_full_coverage_back() {
     skip_without_server!();
     let cluster = boot(Cluster::of(3, 0));

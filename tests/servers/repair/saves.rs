@@ -158,6 +158,28 @@ fn key_that_does_not_fit_is_named_before_any_key_is_read() {
 }
 
 #[test]
+fn key_that_exceeds_a_limit_for_clients_is_named_before_any_key_is_read() {
+    skip_without_server!();
+    let cluster = boot(Cluster::of(1, 0));
+    let node = cluster.primary(0);
+    let operator = Operator::new();
+    Client::new(node).send("SETRANGE report 3000000 x");
+
+    for (setting, limit, no_limit) in
+        [("maxmemory-clients", "2mb", "0"), ("client-output-buffer-limit", "normal 0 2mb 5", "normal 0 0 0")]
+    {
+        set(&cluster, node, setting, limit);
+        let printed = operator
+            .run(&format!("save {node} keys --yes"))
+            .expect(1, &format!("and {setting} of {node} leaves"));
+        assert_eq!(list_way_forward(&printed), [format!("save {node} --yes")]);
+        set(&cluster, node, setting, no_limit);
+    }
+
+    assert!(!cluster.cli(node, &["INFO", "commandstats"]).contains("cmdstat_dump"));
+}
+
+#[test]
 fn saved_keys_stay_idle_where_the_server_allows_that() {
     skip_without_server!();
     let cluster = boot(Cluster::of(3, 0));
