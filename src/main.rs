@@ -206,19 +206,34 @@ async fn run_configured(command: Option<&Subcommand>, config: &Config, sources: 
         Some(Subcommand::Plan(Plan::Restart(plan))) => answer(maintenance::plan_restart(config, plan).await),
         Some(Subcommand::Plan(Plan::Rebalance(plan))) => answer(Ok(plan_rebalance(config, plan).await)),
         Some(Subcommand::Plan(Plan::Drain(plan))) => answer(plan_drain(config, plan).await),
-        _ => {
+        Some(Subcommand::Capture(capture)) => {
             subscriber.init();
             log::log_panics();
-            let result = match command {
-                Some(Subcommand::Capture(capture)) => write_capture(config, capture).await,
-                _ => run::run(config, sources, log).await.map(|()| ExitCode::SUCCESS),
-            };
-            result.unwrap_or_else(|error| {
-                tracing::error!(event = log_message::FAILED, "{error:#}");
-                ExitCode::from(FAILED)
-            })
+            write_capture(config, capture).await.unwrap_or_else(|error| log_failure(&error))
         }
+        _ => serve(config, sources).await,
     }
+}
+
+/// Runs the exporter. Only its log has a queue: a command that ends by itself waits for its reader, and so loses no line.
+async fn serve(config: &Config, sources: &Sources) -> ExitCode {
+    let queue = match log::LogQueue::start(io::stderr()) {
+        Ok(queue) => queue,
+        Err(error) => return fail(format!("cannot start the thread of the log: {error}"), FAILED),
+    };
+    let writer = queue.writer();
+    let (subscriber, log) = log::subscriber(&config.log, move || writer.clone());
+    log.adapt_to_journal();
+    subscriber.init();
+    log::log_panics();
+
+    let result = run::run(config, sources, log, queue.dropped_lines()).await;
+    result.map_or_else(|error| log_failure(&error), |()| ExitCode::SUCCESS)
+}
+
+fn log_failure(error: &anyhow::Error) -> ExitCode {
+    tracing::error!(event = log_message::FAILED, "{error:#}");
+    ExitCode::from(FAILED)
 }
 
 /// Explains a word among the seeds that people take for a command, unless it is the name of a host. All other names are

@@ -12,6 +12,7 @@
 
 mod journal;
 mod logfmt;
+mod queue;
 #[cfg(test)]
 mod tests;
 
@@ -30,6 +31,7 @@ use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::registry::LookupSpan;
 use tracing_subscriber::{Layer, Registry, reload};
 
+pub use queue::{LogQueue, QueueWriter};
 use rce_cluster::model::control_characters::escape_in_json;
 use rce_cluster::model::log_message;
 use rce_polling::config::{Log, LogFormat};

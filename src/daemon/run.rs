@@ -29,6 +29,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
 use arc_swap::ArcSwap;
+use prometheus_client::metrics::counter::Counter;
 use rustix::process::Signal;
 use tokio::net::TcpListener;
 use tokio::signal::unix::{SignalKind, signal};
@@ -56,11 +57,16 @@ struct RunningExporter {
 /// Polls the configured clusters and serves the results until SIGTERM or SIGINT.
 ///
 /// Each SIGHUP, and each `POST /-/reload`, reads the configuration again from `sources`; an invalid one is rejected and the current
-/// one stays in use.
+/// one stays in use. `dropped_log_lines` is exported as a metric.
 ///
 /// # Errors
 /// The web configuration is invalid, or the exporter cannot listen on an address.
-pub async fn run(config: &Config, sources: &Sources, log: LogControl) -> anyhow::Result<()> {
+pub async fn run(
+    config: &Config,
+    sources: &Sources,
+    log: LogControl,
+    dropped_log_lines: Counter,
+) -> anyhow::Result<()> {
     // The signal handlers are set before the first log line. From that line on, a signal must cause an orderly shutdown.
     let mut terminate = signal(SignalKind::terminate())?;
     let mut interrupt = signal(SignalKind::interrupt())?;
@@ -73,7 +79,8 @@ pub async fn run(config: &Config, sources: &Sources, log: LogControl) -> anyhow:
     log_warnings(config);
 
     let names = config.clusters.iter().map(|cluster| Arc::clone(&cluster.name));
-    let exporter_metrics = Arc::new(ExporterMetrics::new(names, now()));
+    let exporter_metrics =
+        Arc::new(ExporterMetrics::new(names, now()).with_dropped_log_lines(dropped_log_lines));
     let mut poll_loops = PollLoops::new(Arc::clone(&exporter_metrics));
     let clusters: Clusters = Arc::new(ArcSwap::from_pointee(poll_loops.apply(config).await));
 

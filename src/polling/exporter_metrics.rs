@@ -29,6 +29,7 @@ pub struct ExporterMetrics {
     requests: Mutex<BTreeMap<(String, u16), u64>>,
     /// Counts the open HTTP connections: each of them holds a clone.
     connections: Arc<()>,
+    dropped_log_lines: Counter,
     started_at: Option<MonotonicTime>,
     proc_files: process::ProcFiles,
 }
@@ -97,11 +98,18 @@ impl ExporterMetrics {
             web_reload: OnceLock::new(),
             requests: Mutex::default(),
             connections: Arc::default(),
+            dropped_log_lines: Counter::default(),
             started_at: process::process_age().map(|age| now.minus(age)),
             proc_files: process::ProcFiles::open(),
         };
         metrics.set_clusters(clusters);
         metrics
+    }
+
+    /// Exports this counter as the number of lines that the log has lost.
+    #[must_use]
+    pub fn with_dropped_log_lines(self, dropped_log_lines: Counter) -> Self {
+        Self { dropped_log_lines, ..self }
     }
 
     /// Replaces the list of configured clusters. Clusters that stay keep their counters, those of others are removed.

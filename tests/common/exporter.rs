@@ -203,6 +203,7 @@ impl Exporter {
 
     /// The log of the exporter so far.
     pub fn log(&self) -> String {
+        await_written_log(self.pid());
         std::fs::read_to_string(self.dir.path().join("log")).unwrap_or_default()
     }
 
@@ -297,6 +298,17 @@ impl Exporter {
         }
         self.child.wait().expect("wait")
     }
+}
+
+/// Waits until an exporter has written the queued lines of its log to a file. Its thread `log` sleeps only while the queue is empty.
+pub fn await_written_log(pid: u32) {
+    let is_writing = || {
+        let threads = std::fs::read_dir(format!("/proc/{pid}/task")).into_iter().flatten().flatten();
+        let mut states =
+            threads.filter_map(|thread| std::fs::read_to_string(thread.path().join("stat")).ok());
+        states.any(|state| state.contains("(log) R") || state.contains("(log) D"))
+    };
+    await_that("the log is written", || !is_writing());
 }
 
 /// Environment variables that make libfaketime show `time` to a program; `None` where it is not installed.

@@ -90,6 +90,11 @@ pub(super) fn collect(
     let connections = Arc::strong_count(&metrics.connections) - 1;
     families.add("rediscluster_exporter_http_connections", "Open HTTP connections", Some(connections));
     families.add(
+        "rediscluster_exporter_log_lines_dropped_total",
+        "Lines of the log that were lost, because standard error was not read or could not be written",
+        Some(metrics.dropped_log_lines.get()),
+    );
+    families.add(
         "rediscluster_exporter_tasks",
         "Tasks of the async runtime: one per HTTP connection, two per cluster, and a few more",
         Handle::try_current().ok().map(|runtime| runtime.metrics().num_alive_tasks()),

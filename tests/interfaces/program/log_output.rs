@@ -2,21 +2,30 @@
 
 use std::io::{BufRead, BufReader, PipeReader, Read, Write, pipe};
 use std::net::TcpStream;
-use std::process::{Child, Command, ExitStatus, Stdio};
+use std::process::{Child, Command, ExitStatus};
 use std::thread::sleep;
 use std::time::Duration;
+
+use itertools::Itertools;
+use tempfile::NamedTempFile;
+
+use crate::common::real_servers::{HANGS, await_that};
 
 /// The running program, which is killed when dropped.
 struct Program(Child);
 
 impl Program {
-    /// Starts the program with a seed that refuses every connection; also returns its stderr.
+    /// Starts the program with a seed that refuses every connection; also returns the pipe of its stderr and its stdout.
     fn start(arguments: &[&str]) -> (Self, BufReader<PipeReader>) {
+        Self::start_without_seed(&[arguments, &["127.0.0.1:1"]].concat())
+    }
+
+    fn start_without_seed(arguments: &[&str]) -> (Self, BufReader<PipeReader>) {
         let (lines, stderr) = pipe().unwrap();
         let mut command = Command::new(env!("CARGO_BIN_EXE_redis-cluster-exporter"));
-        command.env_clear().stdout(Stdio::null()).stderr(stderr);
+        command.env_clear().stdout(stderr.try_clone().unwrap()).stderr(stderr);
         command.args(["--web.listen-address", "127.0.0.1:0", "--poll.interval", "100ms"]).args(arguments);
-        let child = command.args(["--poll.timeout", "90ms", "127.0.0.1:1"]).spawn().unwrap();
+        let child = command.args(["--poll.timeout", "90ms"]).spawn().unwrap();
         (Self(child), BufReader::new(lines))
     }
 
@@ -27,6 +36,7 @@ impl Program {
 
     fn terminate(mut self) -> ExitStatus {
         self.signal("TERM");
+        await_that("the program ends", || self.0.try_wait().unwrap().is_some());
         self.0.wait().unwrap()
     }
 }
@@ -50,14 +60,29 @@ fn listen_address(line: &str) -> String {
     line.split_once("address=").unwrap().1.split(' ').next().unwrap().to_owned()
 }
 
-fn poll_count(address: &str) -> u64 {
+/// Sends a request, such as `GET /metrics`, and returns the response.
+fn request(address: &str, method_and_path: &str) -> String {
     let mut stream = TcpStream::connect(address).unwrap();
-    write!(stream, "GET /metrics HTTP/1.0\r\nHost: {address}\r\n\r\n").unwrap();
+    stream.set_read_timeout(Some(HANGS)).unwrap();
+    write!(stream, "{method_and_path} HTTP/1.0\r\nHost: {address}\r\n\r\n").unwrap();
+
     let mut text = String::new();
     stream.read_to_string(&mut text).unwrap();
+    text
+}
 
-    let polls = text.lines().find_map(|line| line.strip_prefix("rediscluster_exporter_polls_total{"));
-    polls.map_or(0, |sample| sample.rsplit(' ').next().unwrap().parse().unwrap())
+fn read_counter(address: &str, name: &str) -> u64 {
+    let text = request(address, "GET /metrics");
+    let sample = text.lines().find(|line| line.starts_with(name));
+    sample.map_or(0, |sample| sample.rsplit(' ').next().unwrap().parse().unwrap())
+}
+
+fn poll_count(address: &str) -> u64 {
+    read_counter(address, "rediscluster_exporter_polls_total")
+}
+
+fn count_dropped_lines(address: &str) -> u64 {
+    read_counter(address, "rediscluster_exporter_log_lines_dropped_total")
 }
 
 /// Waits for this many more polls.
@@ -137,5 +162,46 @@ fn continues_when_stderr_is_closed() {
         await_polls(&address, 2);
     }
 
+    assert!(count_dropped_lines(&address) > 0);
     assert!(program.terminate().success());
+}
+
+/// Starts the program, and lets it log until the pipe and the queue are full. Also returns its address.
+fn start_with_full_log() -> (Program, BufReader<PipeReader>, String) {
+    // Each reload logs a warning for each of these hosts, which have only three numbers.
+    let map = (1..=250).map(|host| format!("'10.0.{host}:6379': '127.0.0.1:1'")).join(", ");
+    let mut file = NamedTempFile::with_suffix(".yaml").unwrap();
+    write!(file, "clusters: [{{name: a, seeds: ['127.0.0.1:1'], address_map: {{{map}}}}}]").unwrap();
+
+    let arguments = ["--web.enable-lifecycle", "--config.file", file.path().to_str().unwrap()];
+    let (program, mut lines) = Program::start_without_seed(&arguments);
+    let address = listen_address(&read_line(&mut lines));
+    assert_eq!(count_dropped_lines(&address), 0);
+
+    while count_dropped_lines(&address) == 0 {
+        assert!(request(&address, "POST /-/reload").contains(" 200 "));
+    }
+    (program, lines, address)
+}
+
+#[test]
+fn polls_serves_and_stops_while_nobody_reads_the_log() {
+    let (program, _unread, address) = start_with_full_log();
+
+    await_polls(&address, 2);
+
+    assert!(program.terminate().success());
+}
+
+#[test]
+fn log_goes_on_when_it_is_read_again() {
+    let (program, lines, _) = start_with_full_log();
+    let mut lines = lines.lines().map(Result::unwrap);
+
+    let queued = Vec::from_iter(lines.by_ref().take(8000));
+    program.signal("TERM");
+    let rest = Vec::from_iter(lines);
+
+    assert!(queued.iter().chain(&rest).all(|line| line.starts_with("ts=")));
+    assert!(rest.last().unwrap().ends_with("event=stopped"));
 }

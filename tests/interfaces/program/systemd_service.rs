@@ -9,6 +9,7 @@ use std::process::{Child, Command, Stdio};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use crate::common::exporter::await_written_log;
 use crate::common::real_servers::{end, signal};
 use crate::common::web::{self, HOUR};
 use arc_swap::ArcSwap;
@@ -145,6 +146,7 @@ fn failed_reload_is_an_error_in_the_journal_and_the_status() {
     std::fs::write(&file, "pol: {}").unwrap();
     signal(exporter.id(), "HUP");
     let status = receive("STATUS=");
+    await_written_log(exporter.id());
     end(&mut exporter);
 
     let status = status.expect("a status");
