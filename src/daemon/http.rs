@@ -55,7 +55,7 @@ pub use listen::{ListenError, listen};
 use metrics_endpoint::MetricsCache;
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::cluster_labels::ClusterLabels;
-use rce_polling::exporter_metrics::ExporterMetrics;
+use rce_polling::exporter_metrics::{ClusterCounters, ExporterMetrics};
 pub use server::serve;
 use shared_body::SharedBody;
 
@@ -68,6 +68,7 @@ pub struct ServedCluster {
     results: watch::Receiver<Option<Arc<PollResult>>>,
     started: Instant,
     last_poll_end: Arc<Mutex<Option<Instant>>>,
+    counters: Arc<ClusterCounters>,
     metrics: Arc<MetricsCache>,
     page: SharedBody,
     json: SharedBody,
@@ -80,12 +81,29 @@ impl ServedCluster {
         interval: Duration,
         results: watch::Receiver<Option<Arc<PollResult>>>,
     ) -> Self {
-        let (labels, last_poll_end, metrics, page, json) = Default::default();
-        Self { name, labels, interval, results, started: Instant::now(), last_poll_end, metrics, page, json }
+        let (labels, last_poll_end, counters, metrics, page, json) = Default::default();
+        Self {
+            name,
+            labels,
+            interval,
+            results,
+            started: Instant::now(),
+            last_poll_end,
+            counters,
+            metrics,
+            page,
+            json,
+        }
     }
 
     pub(crate) fn with_labels(self, labels: ClusterLabels) -> Self {
         Self { labels, ..self }
+    }
+
+    /// Adds the counters of the poll loop, which show the progress of a long poll.
+    #[must_use]
+    pub fn with_counters(self, counters: Arc<ClusterCounters>) -> Self {
+        Self { counters, ..self }
     }
 
     /// Records that a poll has ended, with a result or a panic. `next` is when the loop continues: now, or after a delay if it panicked.

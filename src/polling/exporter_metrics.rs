@@ -8,6 +8,7 @@ pub mod process;
 use std::collections::BTreeMap;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::time::Instant;
 
 use prometheus_client::collector::Collector;
 use prometheus_client::metrics::counter::Counter;
@@ -76,9 +77,20 @@ pub struct ClusterCounters {
     /// Failed saves of the cluster's state file.
     pub failed_saves: Counter,
     errors: [Counter; QueryError::KINDS.len()],
+    last_table_query: Mutex<Option<Instant>>,
 }
 
 impl ClusterCounters {
+    /// Records that the query of a node table has ended in a large cluster.
+    pub fn record_table_query(&self, now: Instant) {
+        *lock(&self.last_table_query) = Some(now);
+    }
+
+    /// When the last query of a node table ended in a large cluster. It shows that a long poll makes progress.
+    pub fn last_table_query(&self) -> Option<Instant> {
+        *lock(&self.last_table_query)
+    }
+
     /// Counts a failed query, by kind of error.
     pub(crate) fn count_error(&self, error: &QueryError) {
         let kind = error.kind();

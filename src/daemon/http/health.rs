@@ -19,11 +19,16 @@ pub(super) const READY: &str = "/-/ready";
 
 /// The loops that have not completed a poll in the last three intervals, each with the time since its last poll ended or it
 /// started. Time in which the machine was suspended does not count.
+///
+/// A loop that is still reading the node tables of a large cluster is not stalled. After a restart, it would have to read them all again.
 pub fn stalled_loops(clusters: &[ServedCluster], now: Instant) -> Vec<(Arc<str>, Duration)> {
     let mut stalled = Vec::new();
     for cluster in clusters {
         let since = now.saturating_duration_since(cluster.last_poll_end().unwrap_or(cluster.started));
-        if since > cluster.interval * MAX_MISSED_POLLS {
+        let limit = cluster.interval * MAX_MISSED_POLLS;
+        let last_table = cluster.counters.last_table_query();
+        let is_reading = last_table.is_some_and(|at| now.saturating_duration_since(at) <= limit);
+        if since > limit && !is_reading {
             stalled.push((Arc::clone(&cluster.name), since));
         }
     }

@@ -154,10 +154,12 @@ impl PollLoops {
         StoppedLoop { publisher, start }: StoppedLoop,
         first_polls: ConcurrencyLimit,
     ) -> PollLoop {
+        let counters = self.exporter_metrics.cluster_counters(&cluster.name);
         let published = ServedCluster::new(Arc::clone(&cluster.name), poll.interval, publisher.subscribe())
-            .with_labels(cluster.labels.clone());
+            .with_labels(cluster.labels.clone())
+            .with_counters(Arc::clone(&counters));
         let context = PollerContext {
-            counters: self.exporter_metrics.cluster_counters(&cluster.name),
+            counters,
             other_clusters: self.other_clusters.clone(),
             resolver: None,
             first_poll_limit: Some(first_polls),

@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 use futures_util::StreamExt;
 use futures_util::stream::{FuturesUnordered, select};
 use itertools::izip;
+use tokio::sync::Semaphore;
 
 use super::concurrency_limit::ConcurrencyLimit;
 use super::further_pings::is_short_of_places;
@@ -30,6 +31,10 @@ use rce_trackers::requests::serves_clients;
 
 /// Nodes that are queried for large replies at the same time.
 const LARGE_REPLIES_AT_ONCE: usize = 8;
+
+/// The most large replies that may be on their way. Slow queries stop counting towards `LARGE_REPLIES_AT_ONCE`, so on a slow line they
+/// would pile up until all of them time out. Each query that fails raises this limit by one, so that nodes which hang are soon passed.
+const MAX_PENDING_LARGE_REPLIES: usize = 32;
 
 /// The replies of some nodes and the snapshots parsed from them, in the same order.
 #[derive(Default)]
@@ -258,7 +263,7 @@ impl Nodes {
     }
 
     /// Queries the node tables that are due in a large cluster, for up to half of the timeout. The nodes whose tables contradict each other
-    /// about slots are then queried again, for up to another half.
+    /// about slots are then queried again, for up to another half. Missing tables are read however long that takes.
     async fn renew_tables(
         &mut self,
         polled: &mut PolledNodes,
@@ -286,7 +291,7 @@ impl Nodes {
     }
 
     /// Queries the nodes at these positions for their tables, if they replied to CLUSTER INFO. Queries that could not start by
-    /// `latest_start` are left to the next poll.
+    /// `latest_start` are left to the next poll, unless the node has no table: it would count as down without having been asked.
     async fn query_tables(
         &mut self,
         positions: Vec<usize>,
@@ -296,6 +301,7 @@ impl Nodes {
         latest_start: Instant,
     ) -> TableChanges {
         let mut clients: BTreeMap<_, _> = self.clients.iter_mut().collect();
+        let pending = &Semaphore::new(MAX_PENDING_LARGE_REPLIES);
         let mut queries = Vec::new();
         for index in positions {
             let snapshot = &polled.snapshots[index];
@@ -305,11 +311,18 @@ impl Nodes {
                 let commands = schedule.large_commands(&snapshot.target);
                 let mut replies = polled.replies[index].clone();
                 replies.command_replies.retain(|reply| !commands.contains(&reply.command));
+                let has_table = snapshot.cluster_nodes.is_ok();
                 queries.push(async move {
-                    if Instant::now() > latest_start {
+                    let _permit = pending.acquire().await;
+                    if has_table && Instant::now() > latest_start {
                         return None;
                     }
-                    Some((index, client.query_more(commands, replies).await))
+
+                    let replies = client.query_more(commands, replies).await;
+                    if replies.error.is_some() {
+                        pending.add_permits(1);
+                    }
+                    Some((index, replies))
                 });
             }
         }
@@ -320,6 +333,8 @@ impl Nodes {
         let mut changes = TableChanges::default();
         while let Some(queried) = arrived.next().await {
             let Some((index, node)) = queried else { continue };
+            self.connector.counters.record_table_query(Instant::now());
+
             let first = &polled.snapshots[index];
             let mut snapshot = add_growing_replies(first, &node, &mut history.parse_cache);
             schedule.record_query(&snapshot);

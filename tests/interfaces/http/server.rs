@@ -10,6 +10,7 @@ use std::time::Instant;
 
 use rce_cluster::model::time::MonotonicTime;
 use rce_daemon::http::{ConnectionLimits, health};
+use rce_polling::exporter_metrics::ClusterCounters;
 use tokio::net::TcpListener;
 use web::*;
 
@@ -138,6 +139,19 @@ fn loop_is_stalled_after_three_intervals_without_a_poll() {
     results.send_replace(Some(result("a", MonotonicTime(0))));
     assert_eq!(stalled_after(7), 0);
     assert_eq!(stalled_after(9), 1);
+}
+
+#[test]
+fn loop_is_not_stalled_while_node_tables_arrive() {
+    let (_results, cluster) = served_cluster("a");
+    let counters = Arc::new(ClusterCounters::default());
+    let clusters = [cluster.with_counters(Arc::clone(&counters))];
+    let begin = Instant::now();
+
+    counters.record_table_query(begin + HOUR * 5);
+
+    assert_eq!(health::stalled_loops(&clusters, begin + HOUR * 7), []);
+    assert_eq!(health::stalled_loops(&clusters, begin + HOUR * 9).len(), 1);
 }
 
 #[test]

@@ -176,3 +176,25 @@ async fn all_tables_are_read_again_although_no_poll_has_time_for_all() {
 
     assert!(flags.len() > 1);
 }
+
+#[tokio::test]
+async fn nodes_without_a_table_are_asked_although_the_time_for_tables_is_over() {
+    let fleet = Fleet::start(Shape { clusters: 1, primaries: 101, replicas: 1 }, 0).unwrap();
+    let mut poller = poller_with_timeout(&fleet, 0, Duration::from_secs(6));
+    let deviate_all_but_the_seed = |deviation| {
+        for node in 1..202 {
+            fleet.deviate(node, deviation);
+        }
+    };
+    // With eight tables in 300 ms, the three seconds for tables are enough for 88 nodes.
+    let slow = Deviation::Delayed(Duration::from_millis(300));
+
+    deviate_all_but_the_seed(slow);
+    assert_eq!(poller.poll().await.view.count_reachable(), 202, "in the first poll");
+
+    deviate_all_but_the_seed(Deviation::Silent);
+    assert_eq!(poller.poll().await.view.count_reachable(), 1);
+
+    deviate_all_but_the_seed(slow);
+    assert_eq!(poller.poll().await.view.count_reachable(), 202, "when the nodes return");
+}
