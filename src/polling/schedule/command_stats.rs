@@ -50,6 +50,8 @@ struct Signs {
     is_replica: bool,
     is_link_up: bool,
     has_open_slot: bool,
+    /// Whether clients are blocked, and only the count of CLIENT PAUSE can rule out a pause.
+    may_be_paused: bool,
     /// Number of the node's replicas that have just acknowledged data.
     replicas: usize,
 }
@@ -59,6 +61,7 @@ impl Signs {
         let (keys, _) = snapshot.count_keys()?;
         let count = |field| snapshot.unsigned(field).unwrap_or(0);
         let replication = snapshot.replication.as_ref().ok();
+        let has_blocked_clients = snapshot.count_possibly_paused_clients().is_some_and(|clients| clients > 0);
 
         Some(Self {
             at: snapshot.queried_at,
@@ -72,6 +75,7 @@ impl Signs {
             is_replica: replication.is_some_and(|it| it.role == Role::Replica),
             is_link_up: replication.and_then(|it| it.link.as_ref()).is_some_and(|link| link.up),
             has_open_slot: snapshot.cluster_nodes.as_ref().is_ok_and(|reply| !reply.open_slots.is_empty()),
+            may_be_paused: has_blocked_clients && snapshot.count_pause_calls().is_some(),
             replicas: replication.map_or(0, count_acknowledging_replicas),
         })
     }
@@ -119,6 +123,7 @@ impl CommandStatsSchedule {
         }
         // The calls of MIGRATE and RESTORE-ASKING show whether keys move.
         self.is_due |= now.has_open_slot && !now.is_replica;
+        self.is_due |= now.may_be_paused && !now.is_replica;
 
         let Some(last) = last.filter(|last| last.at < now.at) else { return };
         // The calls of CLUSTER FAILOVER show whether a promotion was a handover.
@@ -270,6 +275,22 @@ mod tests {
 
         let expected = Vec::from_iter([10, 11, 12, 20].into_iter().chain(50..170));
         assert_eq!(due[4..], expected);
+    }
+
+    #[test]
+    fn is_due_while_clients_of_a_primary_may_be_paused() {
+        let mut schedule = CommandStatsSchedule::default();
+        let mut due = Vec::new();
+
+        for poll in 0..20 {
+            let at = MonotonicTime(poll * 5_000_000);
+            schedule.add_signs(Signs { at, may_be_paused: (10..13).contains(&poll), ..Signs::default() });
+            if schedule.is_due {
+                due.push(poll);
+            }
+        }
+
+        assert_eq!(due[4..], [10, 11, 12]);
     }
 
     #[test]

@@ -9,8 +9,9 @@
 //! next 250 ms. A client with a short timeout gives up and tries again, so the exporter waits up to 3 s for the next blocked
 //! client. The pause ends with the first write, or 20 s after the last paused client was seen.
 //!
-//! While the number of workers is constant, a node gets CLIENT LIST once in ten minutes. If its writes stop again and again, it
-//! gets the command up to once in 30 s.
+//! The list blocks a node with thousands of clients for tens of milliseconds. So it is not read if INFO commandstats rules out a pause:
+//! the node has written since its last CLIENT PAUSE. Redis 6.2 does not count that command. There, a node with a constant number of workers
+//! gets CLIENT LIST once in ten minutes. If it has few clients and its writes stop again and again, it gets the command up to once in 30 s.
 
 pub(super) mod facts;
 
@@ -30,6 +31,9 @@ const USUAL_TIME: Duration = Duration::from_secs(600);
 /// Shortest time between two lists of a node that has no more blocked clients than usual, or whose last list failed.
 const LIST_INTERVAL: Duration = Duration::from_secs(30);
 
+/// A node with more clients than this is not listed just because its writes have stopped.
+const MANY_CLIENTS: u64 = 1000;
+
 /// Time until a refused list is tried again. The server logs every refusal.
 const RETRY_AFTER_REFUSAL: Duration = Duration::from_secs(3600);
 
@@ -48,11 +52,15 @@ struct PauseReading {
     at: MonotonicTime,
     /// Clients that are blocked without a timeout.
     blocked: u64,
+    connected: u64,
     changes: u64,
     /// The handovers that the replicas of the owner have requested.
     handovers: u64,
     is_migrating: bool,
+    /// The calls of CLIENT PAUSE by the last reading of INFO commandstats; 0 without one.
     pause_calls: u64,
+    /// Whether the server counts these calls, and this poll has read them.
+    are_calls_current: bool,
 }
 
 impl PauseReading {
@@ -60,18 +68,21 @@ impl PauseReading {
     fn from_member(owner: &Member, at: MonotonicTime) -> Option<Self> {
         let snapshot = owner.snapshot_with_info()?;
         let cluster = owner.cluster_info()?;
-        if snapshot.text("paused_actions").is_some() || snapshot.text("shutdown_in_milliseconds").is_some() {
+        if snapshot.text("shutdown_in_milliseconds").is_some() {
             return None;
         }
 
-        let with_timeout = snapshot.unsigned("clients_in_timeout_table").unwrap_or(0);
+        let pause_calls = snapshot.count_pause_calls();
         Some(Self {
             at,
-            blocked: snapshot.unsigned("blocked_clients")?.saturating_sub(with_timeout),
+            blocked: snapshot.count_possibly_paused_clients()?,
+            connected: snapshot.unsigned("connected_clients").unwrap_or(0),
             changes: snapshot.count_changes()?,
             handovers: cluster.count_received_handover_requests(),
             is_migrating: cluster.active_migrations.is_some_and(|count| count > 0),
-            pause_calls: snapshot.count_pause_calls().unwrap_or(0),
+            pause_calls: pause_calls.unwrap_or(0),
+            are_calls_current: pause_calls.is_some()
+                && snapshot.command_stats_at == Some(snapshot.queried_at),
         })
     }
 }
@@ -93,8 +104,11 @@ struct OwnerState {
     /// The reading just before the last CLIENT LIST that showed no pause. Its `blocked` is lowered to the workers that this list showed.
     healthy_list: Option<PauseReading>,
     lists_in_a_row: u32,
-    /// The usual number of workers, and when it was seen: the highest number in a recent CLIENT LIST that showed no pause.
+    /// The usual number of workers, and when it was seen: the highest number at a recent time without a pause.
     usual: Option<(u64, MonotonicTime)>,
+    /// The number of calls of CLIENT PAUSE whose pauses are known to be over. `None` while a pause could be missing in the count: after a
+    /// reset of the counters, a handover or an atomic migration, until the next write.
+    ended_pauses: Option<u64>,
     /// Blocked clients in the last poll that showed new writes.
     blocked_while_writing: u64,
     failure: Option<(ListFailure, MonotonicTime)>,
@@ -150,7 +164,8 @@ impl OwnerState {
     ) {
         let before = step.map(|(_, before)| before);
         let new_handovers = step.and_then(|(span, before)| span.growth(now.handovers, before.handovers));
-        if now.is_migrating || new_handovers.is_some_and(|count| count > 0) {
+        let has_planned_pause = now.is_migrating || new_handovers.is_some_and(|count| count > 0);
+        if has_planned_pause {
             self.planned_at = Some(now.at);
         }
 
@@ -162,7 +177,16 @@ impl OwnerState {
             self.update_pause(id, before, now, pauses);
             if !has_stopped {
                 self.blocked_while_writing = now.blocked;
+                self.ended_pauses = Some(before.pause_calls);
             }
+        }
+
+        if has_planned_pause || step.is_some_and(|(span, _)| span.was_reset) {
+            self.ended_pauses = None;
+        }
+        if self.is_pause_ruled_out(now) {
+            self.record_workers(now.blocked, now.at);
+            return;
         }
 
         let has_new_call = step
@@ -201,11 +225,24 @@ impl OwnerState {
         // a pause.
         let blocked =
             if in_a_row < MAX_LISTS_IN_A_ROW { before.blocked.min(clients.waiting) } else { before.blocked };
+        // An idle node shows no write. Its first list and its count show that it was never paused.
+        if self.healthy_list.is_none() && self.planned_at.is_none() && before.pause_calls == 0 {
+            self.ended_pauses = Some(0);
+        }
         self.healthy_list = Some(PauseReading { blocked, ..before });
         self.lists_in_a_row = in_a_row;
-        if blocked >= self.count_usual() {
-            self.usual = Some((blocked, before.at));
+        self.record_workers(blocked, before.at);
+    }
+
+    fn record_workers(&mut self, workers: u64, at: MonotonicTime) {
+        if workers >= self.count_usual() {
+            self.usual = Some((workers, at));
         }
+    }
+
+    /// Whether the count of CLIENT PAUSE shows that all blocked clients are workers.
+    fn is_pause_ruled_out(&self, now: PauseReading) -> bool {
+        self.pause.is_none() && now.are_calls_current && self.ended_pauses == Some(now.pause_calls)
     }
 
     /// Decides whether the pause goes on, and reports it.
@@ -263,8 +300,9 @@ impl OwnerState {
         // Even with the usual number of blocked clients, a new list is needed when writes stop, because paused clients may have replaced
         // the workers. An idle node needs none, because nothing has changed since its last list.
         let is_outdated = self.healthy_list.is_none_or(|listed| {
-            (now.blocked > listed.blocked || now.changes != listed.changes)
-                && now.at.duration_since(listed.at) >= LIST_INTERVAL
+            let has_changed = now.blocked > listed.blocked || now.changes != listed.changes;
+            let is_worth_a_list = now.connected <= MANY_CLIENTS || now.pause_calls != listed.pause_calls;
+            has_changed && is_worth_a_list && now.at.duration_since(listed.at) >= LIST_INTERVAL
         });
         now.blocked > self.count_usual() || (now.blocked > 0 && has_stopped && is_outdated)
     }

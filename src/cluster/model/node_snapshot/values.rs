@@ -200,6 +200,17 @@ impl NodeSnapshot {
         }
     }
 
+    /// The clients that are blocked without a timeout, as a pause of the writes blocks them. `None` if the server reports its pauses
+    /// itself, or does not report its blocked clients.
+    pub fn count_possibly_paused_clients(&self) -> Option<u64> {
+        if self.text("paused_actions").is_some() {
+            return None;
+        }
+
+        let with_timeout = self.unsigned("clients_in_timeout_table").unwrap_or(0);
+        Some(self.unsigned("blocked_clients")?.saturating_sub(with_timeout))
+    }
+
     /// INFO `rdb_changes_since_last_save`, which grows with each write and falls when a save ends. It shows writes better than the
     /// replication offset, which also grows during a pause, and stands still without replicas.
     pub fn count_changes(&self) -> Option<u64> {

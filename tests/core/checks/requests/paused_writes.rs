@@ -56,6 +56,14 @@ impl Primary {
     fn change(&mut self, change: impl FnOnce(Cluster) -> Cluster) {
         self.cluster = change(self.cluster.clone());
     }
+
+    /// Lets the primary count CLIENT PAUSE, as servers do since Redis 7.0.
+    fn count_pause_calls(&mut self, calls: u64) {
+        self.change(|cluster| cluster.info("m1", "cmdstat_cluster|info", "calls=9"));
+        if calls > 0 {
+            self.change(|cluster| cluster.info("m1", "cmdstat_client|pause", &format!("calls={calls}")));
+        }
+    }
 }
 
 fn is_paused(checked: &CheckedPoll) -> bool {
@@ -118,6 +126,80 @@ fn changing_workers_and_rare_writes_cause_few_lists() {
     let mut unlisted = Primary::new();
     assert!(unlisted.poll(30, 0, &["-"]).is_clear(CODE));
     assert_eq!(unlisted.lists, 3);
+}
+
+#[test]
+fn workers_are_not_listed_while_the_count_of_client_pause_stays() {
+    for earlier_calls in [0, 3] {
+        let mut primary = Primary::new();
+        primary.count_pause_calls(earlier_calls);
+        primary.poll(2, 100, &[]);
+
+        // For eleven minutes, the number of workers changes, and every third poll shows a write.
+        for poll in 0..132 {
+            let writes = u64::from(poll % 3 == 0);
+            assert!(primary.poll(1, writes, &WORKERS[5 - poll % 6..]).is_clear(CODE));
+        }
+        assert_eq!(primary.lists, 0);
+
+        primary.count_pause_calls(earlier_calls + 1);
+        assert!(is_paused(&primary.poll(2, 0, &["b set"])));
+    }
+}
+
+#[test]
+fn workers_of_an_idle_node_are_listed_once() {
+    let cluster = Cluster::healthy(3, 1);
+    let mut primary = Primary { timeline: Timeline::new(), cluster, changes: 0, lists: 0, failure: None };
+    primary.count_pause_calls(0);
+
+    assert!(primary.poll(132, 0, &WORKERS).is_clear(CODE));
+    assert_eq!(primary.lists, 1);
+}
+
+#[test]
+fn pause_is_found_when_its_first_writer_comes_late() {
+    let mut primary = Primary::new();
+    primary.count_pause_calls(0);
+    primary.poll(2, 100, &WORKERS);
+
+    primary.count_pause_calls(1);
+    assert!(primary.poll(10, 0, &WORKERS).is_clear(CODE));
+
+    assert!(is_paused(&primary.poll(2, 0, &[&WORKERS[..], &["b set"]].concat())));
+}
+
+#[test]
+fn pause_is_found_although_the_count_of_client_pause_lacks_it() {
+    let causes: [fn(Cluster) -> Cluster; 2] = [
+        |cluster| cluster.cluster_info("m1", "cluster_stats_messages_mfstart_received", "1"),
+        // CONFIG RESETSTAT has followed CLIENT PAUSE.
+        |cluster| cluster.info("m1", "total_commands_processed", "1"),
+    ];
+
+    for (number, cause) in causes.into_iter().enumerate() {
+        let mut primary = Primary::new();
+        primary.count_pause_calls(0);
+        primary.change(|cluster| cluster.info("m1", "total_commands_processed", "5000"));
+        primary.poll(2, 100, &[]);
+
+        primary.change(cause);
+
+        assert!(is_paused(&primary.poll(5, 0, &["b set"])), "{number}");
+    }
+}
+
+#[test]
+fn node_with_many_clients_and_no_count_is_not_listed_when_its_writes_rest() {
+    let mut primary = Primary::new();
+    primary.change(|cluster| cluster.info("m1", "connected_clients", "2000"));
+
+    for poll in 0..30 {
+        primary.poll(1, poll % 2, &WORKERS);
+    }
+    assert_eq!(primary.lists, 1);
+
+    assert!(is_paused(&primary.poll(2, 0, &[&WORKERS[..], &["b set"]].concat())));
 }
 
 #[test]
