@@ -24,6 +24,7 @@ log_messages! {
     pub OUT_OF_FILES = "out_of_files": "The exporter has reached its limit of open files. The field `nodes` has the number of nodes that it cannot query",
     pub NODE_UP = "node_up": "A node that was down replies again",
     pub NODE_DOWN = "node_down": "A node does not reply to a required command. The message is repeated when the kind of error changes",
+    pub PASSWORD_COMMAND_FAILED = "password_command_failed": "The program of `password_command` has given no password. The field `stderr` has the end of its standard error. If the errors change, the message is repeated at most once a minute",
     pub TLS_FALLBACK = "tls_fallback": "The key `tls` has no value and the servers do not use TLS, so the exporter connects in plain text",
     pub JOINED = "joined": "A node has joined the cluster",
     pub LEFT = "left": "A node has left the cluster",

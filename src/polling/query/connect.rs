@@ -56,7 +56,9 @@ impl Connector {
     /// Creates the connector of a cluster. One query may take `timeout`, from connecting to the last reply.
     pub fn new(cluster: Arc<Cluster>, timeout: Duration, resolver: Arc<Resolver>) -> Self {
         let tls = cluster.tls.clone().map(|tls| TlsClient::new(tls, &cluster.seeds));
-        let password_command = cluster.credentials.password_command.clone().map(PasswordCommand::new);
+        let program = cluster.credentials.password_command.clone();
+        let password_command =
+            program.map(|program| PasswordCommand::new(program, Arc::clone(&cluster.name)));
 
         Self {
             cluster,

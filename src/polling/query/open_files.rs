@@ -57,7 +57,7 @@ pub(crate) fn find_hidden_lack_of_files(cause: ErrorCause) -> Option<ClassifiedE
         cause,
         ErrorCause::Unresolved
             | ErrorCause::UnusableTlsFile
-            | ErrorCause::LoginFailed
+            | ErrorCause::PasswordCommandFailed
             | ErrorCause::UnreadableSecret
     ) {
         return None;

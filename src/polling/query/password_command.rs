@@ -2,9 +2,13 @@
 //!
 //! All nodes of the cluster share one run, and only new connections need a password. The program may take longer than a query. The query
 //! then times out, but the program keeps running, and a later query uses its output.
+//!
+//! What the program writes to standard error goes only to the log. It can contain the program's own secrets, and errors of queries are shown
+//! on pages that may have no login.
 
+use std::fmt;
 use std::process::Stdio;
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use futures_util::FutureExt;
@@ -17,7 +21,8 @@ use tokio::time::{sleep, timeout};
 use super::deadline::{Deadline, QueryStep};
 use crate::config::{PasswordProgram, decode_secret};
 use rce_cluster::model::control_characters::replace_control_characters;
-use rce_cluster::model::errors::{ClassifiedError, QueryError};
+use rce_cluster::model::errors::{ClassifiedError, ErrorCause, QueryError};
+use rce_cluster::model::log_message;
 
 /// How long a password is used for new connections. The shortest tokens of cloud services are valid for 15 minutes.
 const LIFETIME: Duration = Duration::from_secs(600);
@@ -27,14 +32,69 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 const PAUSE: Duration = Duration::from_secs(5);
 /// Bytes that the program may print, to standard output and to standard error.
 const MAX_OUTPUT: u64 = 64 * 1024;
-/// Characters of standard error that an error message contains.
+/// Characters of standard error that the log contains.
 const SHOWN_ERROR: usize = 300;
+/// Shortest time between two messages about a program that keeps failing with changing errors, such as errors with a timestamp.
+const LOG_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The password command of one cluster.
 #[derive(Debug)]
 pub(super) struct PasswordCommand {
     program: PasswordProgram,
     last_run: Mutex<Option<Run>>,
+    log: Arc<FailureLog>,
+}
+
+/// Why a run has given no password.
+#[derive(Clone, PartialEq)]
+struct Failure {
+    /// The reason in the exporter's own words.
+    reason: String,
+    /// The end of what the program wrote to standard error.
+    stderr: String,
+}
+
+impl From<String> for Failure {
+    fn from(reason: String) -> Self {
+        Self { reason, stderr: String::new() }
+    }
+}
+
+/// Logs the failures of the program, without repeating them.
+struct FailureLog {
+    cluster: Arc<str>,
+    /// The failure that was logged last, and when. A run that succeeds clears it.
+    last: Mutex<Option<(Failure, Instant)>>,
+}
+
+impl FailureLog {
+    /// Records the end of a run, which has succeeded if there is no `failure`.
+    fn record(&self, failure: Option<&Failure>) {
+        let mut last = self.last.lock().unwrap_or_else(PoisonError::into_inner);
+        let Some(failure) = failure else {
+            *last = None;
+            return;
+        };
+        if last.as_ref().is_some_and(|(logged, at)| logged == failure || at.elapsed() < LOG_INTERVAL) {
+            return;
+        }
+
+        *last = Some((failure.clone(), Instant::now()));
+        tracing::warn!(
+            event = log_message::PASSWORD_COMMAND_FAILED,
+            cluster = &*self.cluster,
+            reason = failure.reason,
+            stderr = failure.stderr,
+            "password_command has failed"
+        );
+    }
+}
+
+/// Leaves out the standard error of the program.
+impl fmt::Debug for FailureLog {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("FailureLog").finish_non_exhaustive()
+    }
 }
 
 #[derive(Clone, Debug)]
@@ -58,8 +118,9 @@ impl Run {
 }
 
 impl PasswordCommand {
-    pub(super) fn new(program: PasswordProgram) -> Self {
-        Self { program, last_run: Mutex::new(None) }
+    pub(super) fn new(program: PasswordProgram, cluster: Arc<str>) -> Self {
+        let log = Arc::new(FailureLog { cluster, last: Mutex::new(None) });
+        Self { program, last_run: Mutex::new(None), log }
     }
 
     /// Returns the password, and the start time of the run that printed it. Runs the program if there is no current password.
@@ -73,7 +134,10 @@ impl PasswordCommand {
     /// Returns the password and the start of its run, without a deadline. The program has a timeout of its own.
     pub(super) async fn await_password(&self) -> Result<(SecretString, Instant), ClassifiedError> {
         let Run { started, output, .. } = self.current_run();
-        Ok((output.await.map_err(QueryError::Auth)?, started))
+        let password = output
+            .await
+            .map_err(|text| QueryError::Auth(text).with_cause(ErrorCause::PasswordCommandFailed))?;
+        Ok((password, started))
     }
 
     /// Gets a new password after a server has refused the one from the run that started at `refused`. If that run is less than `PAUSE` ago,
@@ -88,7 +152,7 @@ impl PasswordCommand {
     fn current_run(&self) -> Run {
         let mut last_run = self.last_run.lock().unwrap_or_else(PoisonError::into_inner);
         let run = last_run.take().filter(Run::is_current).unwrap_or_else(|| {
-            let output = print_password(self.program.clone()).boxed().shared();
+            let output = print_password(self.program.clone(), Arc::clone(&self.log)).boxed().shared();
             Run { started: Instant::now(), output, is_refused: false }
         });
         last_run.insert(run).clone()
@@ -108,14 +172,19 @@ impl PasswordCommand {
     }
 }
 
-/// Runs the program and returns its standard output without the last newline. Errors hold its standard error.
-async fn print_password(program: PasswordProgram) -> Result<SecretString, String> {
+/// Runs the program and returns its standard output without the last newline.
+async fn print_password(program: PasswordProgram, log: Arc<FailureLog>) -> Result<SecretString, String> {
     let result = timeout(TIMEOUT, run(&program)).await;
-    let result = result.unwrap_or_else(|_| Err(format!("not finished after {} s", TIMEOUT.as_secs())));
-    result.map_err(|error| format!("password_command {}: {error}", program.shown_path()))
+    let result = result.unwrap_or_else(|_| Err(format!("not finished after {} s", TIMEOUT.as_secs()).into()));
+    log.record(result.as_ref().err());
+
+    result.map_err(|Failure { reason, stderr }| {
+        let hint = if stderr.is_empty() { "" } else { "; for its errors, run it yourself or see the log" };
+        format!("password_command {}: {reason}{hint}", program.shown_path())
+    })
 }
 
-async fn run(program: &PasswordProgram) -> Result<SecretString, String> {
+async fn run(program: &PasswordProgram) -> Result<SecretString, Failure> {
     let mut command = Command::new(&program.program);
     command.args(&program.arguments).kill_on_drop(true);
     command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
@@ -128,14 +197,18 @@ async fn run(program: &PasswordProgram) -> Result<SecretString, String> {
 
     let password = decode_secret(output).ok_or_else(|| "the output is not UTF-8".to_owned());
     if !status.success() {
-        return Err(format!("{status}{}", describe_errors(&errors, password.as_ref().ok())));
+        let stderr = describe_errors(&errors, password.as_ref().ok());
+        return Err(Failure { reason: status.to_string(), stderr });
     }
-    match password {
-        Ok(password) if password.expose_secret().is_empty() => {
-            Err(format!("printed no password{}", describe_errors(&errors, None)))
-        }
-        password => password,
+
+    let password = password?;
+    if password.expose_secret().is_empty() {
+        return Err(Failure {
+            reason: "printed no password".to_owned(),
+            stderr: describe_errors(&errors, None),
+        });
     }
+    Ok(password)
 }
 
 async fn read_output(pipe: Option<impl AsyncRead + Unpin>) -> Result<Vec<u8>, String> {
@@ -159,7 +232,7 @@ fn describe_errors(errors: &[u8], password: Option<&SecretString>) -> String {
     }
     let length = text.chars().count();
     let end: String = text.chars().skip(length.saturating_sub(SHOWN_ERROR)).collect();
-    if end.is_empty() { String::new() } else { format!(": {}", replace_control_characters(&end)) }
+    replace_control_characters(&end).to_string()
 }
 
 fn join_words(text: &str) -> String {

@@ -4,8 +4,10 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::common::exporter::Exporter;
 use crate::common::fake_node::FakeNode;
 use crate::common::node_client::{TestClient, cluster, kind};
+use crate::common::real_servers::await_that;
 use rce_analysis::poll_result::AnalysisSettings;
 use rce_cluster::model::errors::{ErrorCause, QueryError};
 use rce_daemon::run::capture::capture;
@@ -112,13 +114,16 @@ async fn later_query_uses_password_of_a_slow_program() {
 }
 
 #[tokio::test]
-async fn errors_hold_standard_error_and_never_the_password() {
+async fn errors_hold_neither_standard_error_nor_the_password() {
     let node = FakeNode::healthy().password("hunter2").spawn().await;
 
     for (script, wanted) in [
-        ("echo 'token expired' >&2; exit 3", "exit status: 3: token expired"),
-        ("echo hunter2; echo 'got hunter2, cannot save it' >&2; exit 1", "1: got [REDACTED], cannot save it"),
-        ("echo 'nobody is logged in' >&2", "printed no password: nobody is logged in"),
+        (
+            "echo 'token expired' >&2; exit 3",
+            "exit status: 3; for its errors, run it yourself or see the log",
+        ),
+        ("echo hunter2; exit 1", "exit status: 1"),
+        ("echo 'token expired' >&2", "printed no password; for its errors, run it yourself or see the log"),
         ("printf '\\377'", "the output is not UTF-8"),
         ("while echo hunter2; do :; done", "printed more than 64 KiB"),
     ] {
@@ -126,8 +131,9 @@ async fn errors_hold_standard_error_and_never_the_password() {
         let mut client = program.client(&node, TIMEOUT);
         let text = auth_error(client.query().await.error);
         assert!(text.starts_with("password_command /bin/sh: ") && text.ends_with(wanted), "{text}");
-        assert!(!text.contains("hunter2"), "{text}");
-        assert!(!format!("{:?}", client.connector).contains("hunter2"));
+
+        let shown = format!("{text} {:?}", client.connector);
+        assert!(!shown.contains("hunter2") && !shown.contains("token expired"), "{shown}");
     }
 
     let missing = command("/no/such/program", &["--token=hunter2"]);
@@ -135,6 +141,29 @@ async fn errors_hold_standard_error_and_never_the_password() {
     let text = auth_error(client.query().await.error);
     assert!(text.starts_with("password_command /no/such/program: cannot be run: "), "{text}");
     assert!(!format!("{:?}", client.connector).contains("hunter2"));
+}
+
+#[test]
+fn standard_error_is_logged_once_and_shown_nowhere_else() {
+    let program = Program::new("echo hunter2; echo 'vault-token got hunter2' >&2; exit 1");
+    let directory = program.dir.path().display();
+    let exporter = Exporter::with_file(&format!(
+        "clusters: [{{name: a, seeds: ['127.0.0.1:1'], password_command: [/bin/sh, -c, 'cd {directory} && . ./script']}}]"
+    ));
+
+    await_that("the program has failed twice", || program.runs() > 2);
+
+    let log = exporter.log();
+    let [line] = Vec::from_iter(log.lines().filter(|line| line.contains("vault-token")))[..] else {
+        panic!("{log}")
+    };
+    assert!(line.contains("event=password_command_failed cluster=a"), "{line}");
+    assert!(line.ends_with(r#"stderr="vault-token got [REDACTED]""#), "{line}");
+    for path in ["/", "/metrics", "/clusters/a", "/api/v1/clusters", "/api/v1/clusters/a", "/api/v1/check"] {
+        let response = exporter.get(path, "").unwrap();
+        assert_ne!(response.code, 404, "{path}");
+        assert!(!response.body.contains("vault-token"), "{path}: {}", response.body);
+    }
 }
 
 #[tokio::test]

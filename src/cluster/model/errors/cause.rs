@@ -75,6 +75,8 @@ pub enum ErrorCause {
     OutOfFiles,
     /// The exporter cannot read the file with its password or user name, so it has not tried to log in.
     UnreadableSecret,
+    /// The program of `password_command` has given no password, so the exporter has not tried to log in.
+    PasswordCommandFailed,
 }
 
 impl ErrorCause {
@@ -111,6 +113,7 @@ impl ErrorCause {
                     | Self::WrongPassword
                     | Self::LoginFailed
                     | Self::UnreadableSecret
+                    | Self::PasswordCommandFailed
             )
     }
 
