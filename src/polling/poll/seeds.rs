@@ -87,7 +87,7 @@ impl Seeds {
     ///
     /// A slow poll, and any poll while no node is reachable, queries every seed and starts to resolve the names again. Other polls query
     /// only new addresses. Only the first poll of a cluster without history waits for DNS: until one name has an address, for at most
-    /// `limit`.
+    /// `limit`. While a node is reachable, the seed of a former member is left out if a stranger has its address.
     pub(super) async fn refresh(
         &mut self,
         slow: bool,
@@ -113,10 +113,17 @@ impl Seeds {
             return (&self.known_targets - &tried, Vec::new());
         }
 
+        let mut targets = self.known_targets.clone();
+        if let Some(view) = last.filter(|view| view.count_reachable() > 0) {
+            for stranger in view.list_strangers() {
+                targets.remove(stranger);
+            }
+        }
+
         let failed = self.seeds.iter().filter_map(|seed| {
             Some(Replies::new(seed.seed.clone(), now()).with_error(seed.failure.clone()?.into()))
         });
-        (self.known_targets.clone(), failed.collect())
+        (targets, failed.collect())
     }
 
     /// Starts to resolve all names except those that are being resolved.

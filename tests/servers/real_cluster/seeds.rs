@@ -1,7 +1,9 @@
 //! Seeds: one is enough, dead ones do no harm, and IPv6 addresses and Unix sockets work.
 
 use crate::common::exporter::Exporter;
-use crate::common::real_servers::{Cluster, Standalone, available, free_port, has_loopback, server};
+use crate::common::real_servers::{
+    Cluster, Standalone, available, await_that, field, free_port, has_loopback, server,
+};
 
 #[test]
 fn cluster_is_found_when_one_of_two_seeds_is_dead() {
@@ -51,6 +53,41 @@ fn cluster_is_found_when_its_seeds_start_later() {
     assert_eq!(samples.value("rediscluster_slots_covered", &[]), 16384.0);
     assert_eq!(samples.value("rediscluster_up", &[]), 1.0);
     assert_eq!(samples.all("rediscluster_node_ask_error", &[]).count(), 0);
+}
+
+#[test]
+fn stranger_at_the_seed_of_a_dead_node_gets_no_further_password() {
+    if !available(&server()) {
+        return;
+    }
+
+    let cluster = Cluster::of(3, 1).boot();
+    let dead = cluster.replica(0);
+    let create_user = ["ACL", "SETUSER", "monitor", "on", ">secret", "+@all"];
+    cluster.all(&create_user);
+    let seeds = [cluster.primary(0), dead];
+    let exporter = Exporter::with_file(&format!(
+        "poll: {{slow_interval: 1s}}\nclusters: [{{name: a, seeds: {seeds:?}, username: monitor, password: secret}}]"
+    ));
+    let count_refusals = || {
+        exporter.fresh();
+        exporter.fresh();
+        field(&cluster.cli(dead, &["INFO", "errorstats"]), "errorstat_WRONGPASS")
+    };
+
+    cluster.lose_volume(dead);
+    for node in cluster.nodes().iter().filter(|node| *node != dead) {
+        await_that("the peer has dropped the address", || {
+            cluster.cli(node, &["CLUSTER", "NODES"]).contains("noaddr")
+        });
+    }
+    let refusals = count_refusals();
+    assert!(refusals.is_some());
+    assert_eq!(count_refusals(), refusals);
+
+    cluster.cli(dead, &create_user);
+    cluster.meet(dead);
+    exporter.until("the new member replies", |s| s.find("rediscluster_nodes_reachable", &[]) == Some(6.0));
 }
 
 #[test]

@@ -1,13 +1,16 @@
 //! The addresses that members had before the node tables lost them, and all addresses at which the next poll queries a node.
 //!
 //! Peers drop the address of a node as soon as a server with another id replies there. That can happen before any poll has seen this
-//! server, so the exporter goes on querying the address.
+//! server, so the exporter goes on querying the address. It stops when the server there refuses the login, because each further try
+//! would send the password to a stranger.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::member::FormerAddress;
 use super::{ClusterView, Member};
 use crate::model::address::Target;
+use crate::model::errors::ErrorCause;
 use crate::model::node_snapshot::NodeSnapshot;
 
 /// How long a former address is queried while nothing replies there, in seconds. Kubernetes waits up to five minutes before it starts a
@@ -21,9 +24,12 @@ pub(super) fn keep_former_addresses(
     all_snapshots: &[Arc<NodeSnapshot>],
 ) {
     let now = view.polled_at;
+    // A refusal shows a stranger only while the cluster itself accepts the login.
+    let is_login_accepted = view.count_reachable() > 0;
     for member in view.members.iter_mut().filter(|member| member.target.is_none()) {
         let Some(before) = previous.member(member.id) else { continue };
-        let lost = before.target.clone().map(|target| FormerAddress { target, used_at: now });
+        let lost =
+            before.target.clone().map(|target| FormerAddress { target, used_at: now, has_stranger: false });
         let Some(mut former) = lost.or_else(|| before.former_address.clone()) else { continue };
 
         let there = all_snapshots.iter().find(|snapshot| snapshot.target == former.target);
@@ -33,8 +39,14 @@ pub(super) fn keep_former_addresses(
                 continue;
             }
             former.used_at = now;
+            former.has_stranger = false;
         }
-        member.former_address = Some(former).filter(|it| now.seconds_since(it.used_at) <= MAX_SILENCE);
+
+        let cause = there.and_then(|snapshot| snapshot.error_cause);
+        former.has_stranger |= is_login_accepted && cause.is_some_and(ErrorCause::is_password_refused);
+        if former.has_stranger || now.seconds_since(former.used_at) <= MAX_SILENCE {
+            member.former_address = Some(former);
+        }
     }
 }
 
@@ -46,6 +58,16 @@ impl Member {
 }
 
 impl ClusterView {
+    /// Lists the former addresses of members at which a server has refused the login, unless another member has the address now.
+    pub fn list_strangers(&self) -> BTreeSet<&Target> {
+        let former = self.members.iter().filter_map(|member| member.former_address.as_ref());
+        let mut strangers: BTreeSet<_> = former.filter(|it| it.has_stranger).map(|it| &it.target).collect();
+        for target in self.members.iter().filter_map(|member| member.target.as_ref()) {
+            strangers.remove(target);
+        }
+        strangers
+    }
+
     /// Lists the addresses at which the next poll queries the nodes.
     pub fn known_addresses(&self) -> Vec<&Target> {
         let mut targets = Vec::new();
@@ -67,6 +89,9 @@ impl ClusterView {
         // seeds, which may lead to another cluster.
         let outside = self.non_members.iter().filter(|node| node.is_alone || node.is_seed);
         targets.extend(outside.map(|node| &node.target));
+
+        let strangers = self.list_strangers();
+        targets.retain(|target| !strangers.contains(target));
         targets
     }
 }

@@ -75,6 +75,9 @@ pub struct FormerAddress {
     pub(super) target: Target,
     /// The last poll in which the member had this address, or in which any server replied there.
     pub(super) used_at: MonotonicTime,
+    /// Whether the server there has refused the exporter's password, and so belongs to somebody else.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) has_stranger: bool,
 }
 
 /// The keys that a node still holds from its time as a replica in another shard.

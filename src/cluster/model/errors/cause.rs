@@ -117,6 +117,14 @@ impl ErrorCause {
             )
     }
 
+    /// Whether a server has received the exporter's password, and has refused it.
+    pub(crate) fn is_password_refused(self) -> bool {
+        matches!(
+            self,
+            Self::MistypedSecret | Self::PasswordUnwanted | Self::WrongPassword | Self::LoginFailed
+        )
+    }
+
     /// Whether the exporter cannot use its TLS files, or does not trust the server's certificate. An expired certificate
     /// does not count, because no client accepts it.
     pub fn is_tls_setup_failure(self) -> bool {

@@ -1,8 +1,10 @@
 //! Restarts are events, and findings name the restarts behind them, whenever the polls fall.
 
+use rce_cluster::commands::Replies;
 use rce_cluster::model::address::{Address, Target};
 use rce_cluster::model::cluster_nodes::FailureFlag;
 use rce_cluster::model::cluster_view::SeedAddress;
+use rce_cluster::model::errors::{ClassifiedError, ErrorCause, QueryError};
 use rce_output::status::{ClusterStatus, api};
 use serde_json::Value as Json;
 
@@ -349,6 +351,31 @@ fn former_address_is_given_up_when_it_is_silent_or_belongs_to_another_cluster() 
 
     assert!(list_restarts(&checked).is_empty());
     assert!(!is_queried(checked));
+}
+
+#[test]
+fn former_address_is_given_up_when_its_server_refuses_the_password() {
+    let lost = healthy().noaddr("m1");
+    let refusal = ClassifiedError::from_error_reply("WRONGPASS", "invalid username-password pair");
+    let own_failure =
+        QueryError::Auth("password_command".to_owned()).with_cause(ErrorCause::PasswordCommandFailed);
+
+    for (error, stays) in [(refusal, false), (own_failure, true)] {
+        let is_queried =
+            |checked: CheckedPoll| checked.0.view.known_addresses().iter().any(|it| it.to_string() == M1);
+        let mut timeline = Timeline::new();
+        timeline.poll(&healthy(), 1);
+
+        let cluster = timeline.advance(&lost);
+        let mut replies = cluster.replies();
+        replies.retain(|node| node.target.to_string() != M1);
+        replies.push(Replies::new(Target::Tcp(healthy().address("m1")), cluster.time()).with_error(error));
+        assert_eq!(is_queried(timeline.analyzer.replies(&replies)), stays);
+
+        timeline.restart(60);
+        assert_eq!(is_queried(timeline.poll(&lost, 1)), stays);
+        assert!(is_queried(timeline.poll(&healthy(), 1)), "a member has the address again");
+    }
 }
 
 #[test]
