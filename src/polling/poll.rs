@@ -38,7 +38,7 @@ pub mod worker;
 use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use tokio::time::{MissedTickBehavior, interval_at};
 
@@ -73,6 +73,7 @@ pub use settings::analysis_settings;
 use slot_move_log::SlotMoveLog;
 use slot_statistics::HotSlotReader;
 use slow_logs::SlowLogReader;
+pub use start_offset::time_to_first_count;
 use start_offset::time_to_second_poll;
 use watched_keys::{KeyReader, KeyWait};
 
@@ -87,6 +88,8 @@ pub struct PollerContext {
     pub resolver: Option<Arc<Resolver>>,
     /// Limits how many clusters have their first poll at the same time.
     pub first_poll_limit: Option<ConcurrencyLimit>,
+    /// Time until the first key count between the polls. See [`time_to_first_count`].
+    pub first_count_delay: Duration,
 }
 
 /// Polls one cluster.
@@ -130,6 +133,7 @@ impl Poller {
         let connector = Arc::new(connector);
 
         let partial_counts = std::mem::take(&mut history.partial_key_counts);
+        let first_count_at = now().plus(context.first_count_delay);
         let key_histories = std::mem::take(&mut history.key_histories);
         Self {
             settings: Arc::new(analysis_settings(cluster, poll_settings.interval)),
@@ -145,6 +149,7 @@ impl Poller {
             last_complete_list: LastCompleteList::default(),
             key_counter: KeyCounter::new(
                 poll_settings.sweep_interval,
+                first_count_at,
                 Arc::clone(&connector),
                 partial_counts,
             ),

@@ -15,7 +15,7 @@ use rce_analysis::unreachable_together::UnreachableClusters;
 use rce_cluster::model::log_message;
 use rce_polling::config::{Cluster, Config, Poll};
 use rce_polling::exporter_metrics::ExporterMetrics;
-use rce_polling::poll::{ConcurrencyLimit, OtherClusters, PollerContext};
+use rce_polling::poll::{ConcurrencyLimit, OtherClusters, PollerContext, time_to_first_count};
 
 type Publisher = Arc<watch::Sender<Option<Arc<PollResult>>>>;
 
@@ -85,13 +85,12 @@ impl PollLoops {
 
         // Later polls need no limit, because they are spread over the interval.
         let first_polls = ConcurrencyLimit::for_clusters(config.poll.timeout);
-        for cluster in &config.clusters {
-            if !self.running.contains_key(&cluster.name) {
-                let previous = stopped.remove(&cluster.name).or_else(|| restored.remove(&cluster.name));
-                let previous = previous.unwrap_or_default();
-                let started = self.start(cluster, config.poll, previous, first_polls.clone());
-                self.running.insert(Arc::clone(&cluster.name), started);
-            }
+        let starting = config.clusters.iter().filter(|cluster| !self.running.contains_key(&cluster.name));
+        for (position, cluster) in Vec::from_iter(starting).into_iter().enumerate() {
+            let previous = stopped.remove(&cluster.name).or_else(|| restored.remove(&cluster.name));
+            let previous = previous.unwrap_or_default();
+            let started = self.start(cluster, config.poll, previous, first_polls.clone(), position);
+            self.running.insert(Arc::clone(&cluster.name), started);
         }
 
         let clusters = config.clusters.iter().filter_map(|cluster| self.running.get(&cluster.name));
@@ -147,12 +146,14 @@ impl PollLoops {
         restored
     }
 
+    /// Starts the loop of a cluster. `position` is its place among the clusters that start together.
     fn start(
         &self,
         cluster: &Arc<Cluster>,
         poll: Poll,
         StoppedLoop { publisher, start }: StoppedLoop,
         first_polls: ConcurrencyLimit,
+        position: usize,
     ) -> PollLoop {
         let counters = self.exporter_metrics.cluster_counters(&cluster.name);
         let published = ServedCluster::new(Arc::clone(&cluster.name), poll.interval, publisher.subscribe())
@@ -163,6 +164,7 @@ impl PollLoops {
             other_clusters: self.other_clusters.clone(),
             resolver: None,
             first_poll_limit: Some(first_polls),
+            first_count_delay: time_to_first_count(position, poll),
         };
         let saver =
             self.storage.as_ref().map(|storage| storage.new_saver(cluster, Arc::clone(&context.counters)));

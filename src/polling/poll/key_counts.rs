@@ -75,6 +75,8 @@ struct RunningCount {
 /// Runs the key counts of one cluster, and keeps their results until the next poll.
 pub(super) struct KeyCounter {
     interval: Duration,
+    /// Before this time, keys are counted between the polls only if the history requests that.
+    first_count_at: MonotonicTime,
     connector: Arc<Connector>,
     running: Option<RunningCount>,
     pub(super) partial: PartialKeyCounts,
@@ -95,10 +97,16 @@ struct CountedNode {
 }
 
 impl KeyCounter {
-    /// Counts each primary once per `interval`, and continues the `partial` counts.
-    pub(super) fn new(interval: Duration, connector: Arc<Connector>, partial: PartialKeyCounts) -> Self {
+    /// Counts each primary once per `interval` from `first_count_at` on, and continues the `partial` counts.
+    pub(super) fn new(
+        interval: Duration,
+        first_count_at: MonotonicTime,
+        connector: Arc<Connector>,
+        partial: PartialKeyCounts,
+    ) -> Self {
         Self {
             interval,
+            first_count_at,
             connector,
             running: None,
             partial,
@@ -113,6 +121,10 @@ impl KeyCounter {
     /// before.
     pub(super) async fn count_due(&mut self, view: &ClusterView, schedule: &mut Schedule) {
         let due_at = now();
+        if due_at < self.first_count_at && self.requested.is_empty() {
+            return;
+        }
+
         loop {
             self.start_next(view, schedule, due_at, MAX_TIME_PER_NODE);
             let Some(running) = &mut self.running else { return };

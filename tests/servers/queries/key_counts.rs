@@ -66,11 +66,15 @@ fn unknown_reason(result: &PollResult) -> Option<&str> {
 }
 
 fn poller(served: &Served, poll: Poll, history: History) -> Poller {
+    poller_with_context(served, poll, history, PollerContext::default())
+}
+
+fn poller_with_context(served: &Served, poll: Poll, history: History, context: PollerContext) -> Poller {
     let credentials =
         Credentials { password: Some(Secret::Value(Served::password().into())), ..Credentials::default() };
     let seeds = vec![served.node("m1").target()];
     let cluster = Arc::new(config::Cluster { seeds, credentials, ..crate::common::node_client::cluster() });
-    Poller::new(&cluster, poll, history, PollerContext::default())
+    Poller::new(&cluster, poll, history, context)
 }
 
 /// Runs the poll loop and returns its results.
@@ -103,6 +107,21 @@ fn polls_continue_while_a_node_does_not_reply_to_the_key_count() {
 
         assert_eq!(counted_slots(&served, "m1"), [0], "queried for one slot only, once");
     });
+}
+
+#[test]
+fn first_count_waits_for_its_turn() {
+    let served = serve_empty_cluster();
+    let context = PollerContext { first_count_delay: HOUR, ..PollerContext::default() };
+
+    runtime().block_on(async {
+        let mut results = run(poller_with_context(&served, FREQUENT_POLLS, History::default(), context));
+        for _ in 0..10 {
+            next_result(&mut results).await;
+        }
+    });
+
+    assert!(["m1", "m2", "m3"].iter().all(|node| counted_slots(&served, node).is_empty()));
 }
 
 #[test]
