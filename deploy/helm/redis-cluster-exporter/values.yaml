@@ -207,7 +207,8 @@ extraVolumeMounts: []
 extraManifests: []
 
 # The resource requests and limits of the container. The default has no CPU limit. A throttled exporter would measure long
-# response times, and the Redis nodes would look slow.
+# response times, and the Redis nodes would look slow. The memory limit must be at least 64 MiB, plus 0.5 MiB for each cluster, plus
+# 0.07 MiB for each node. So the default is enough for 100 clusters of 20 nodes, or for 200 clusters of six.
 resources:
   requests: { cpu: 50m, memory: 64Mi }
   limits: { memory: 256Mi }
