@@ -378,7 +378,8 @@ impl Subject {
 
 impl fmt::Display for Subject {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut parts = Vec::from_iter(self.slots.as_ref().map(|slots| format!("slots {slots}")));
+        let mut parts =
+            Vec::from_iter(self.slots.as_ref().map(|slots| format!("slots {}", slots.abbreviate())));
         match &self.shard {
             Some(shard) if self.nodes.is_empty() => parts.push(format!("shard {shard}")),
             _ => parts.extend(self.nodes.iter().map(ToString::to_string)),

@@ -22,6 +22,10 @@ pub fn compute_slot(key: &[u8]) -> u16 {
     crc % SLOT_COUNT
 }
 
+/// The most ranges that a sentence lists. Of a set with more, it lists only the first `SAMPLE_RANGES`.
+const MAX_LISTED_RANGES: usize = 20;
+const SAMPLE_RANGES: usize = 5;
+
 const WORDS: usize = SLOT_COUNT as usize / 64;
 
 /// A set of hash slots, stored as bits. Clones share the bits until one of them changes: node tables, views and history
@@ -233,6 +237,17 @@ impl SlotSet {
         self.list_words().flat_map(|(word, base)| list_bits([word]).map(move |bit| base + bit as u16))
     }
 
+    /// The slots for a sentence. A set with many ranges is cut off and counted: `0 3 6 9 12 … (5462 in all)`.
+    pub fn abbreviate(&self) -> String {
+        let ranges = self.ranges();
+        if ranges.len() <= MAX_LISTED_RANGES {
+            return self.to_string();
+        }
+
+        let sample = Self::from_iter(ranges.into_iter().take(SAMPLE_RANGES));
+        format!("{sample} … ({} in all)", self.len())
+    }
+
     /// The slots as one argument of `repair`: `0-5460,7000`.
     pub fn to_argument(&self) -> String {
         self.to_string().replace(' ', ",")
@@ -286,7 +301,8 @@ impl FromIterator<(u16, u16)> for SlotSet {
     }
 }
 
-/// Writes slots as `CLUSTER NODES` does: `0-5460 5462 7000-7001`.
+/// Writes slots as `CLUSTER NODES` does: `0-5460 5462 7000-7001`. That can take 44,000 characters, so sentences use
+/// [`SlotSet::abbreviate`].
 impl fmt::Display for SlotSet {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.join_ranges(|first, last| format!("{first}-{last}")))

@@ -65,7 +65,8 @@ fn describe_broken_migration(
     let primary = view.primary_of(replica)?;
     let mut running = migrations.iter().filter(|migration| !migration.is_left_over);
     let slots = &running.find(|it| [it.source, it.target].contains(&Some(primary.id)))?.slots;
-    let shown = if slots.is_empty() { "slots".to_owned() } else { format!("the slots {slots}") };
+    let shown =
+        if slots.is_empty() { "slots".to_owned() } else { format!("the slots {}", slots.abbreviate()) };
     Some(format!(
         "{primary} takes part in a migration of {shown}, and after a handover clients can miss the keys that have moved."
     ))

@@ -3,6 +3,7 @@
 mod balance;
 mod ownership;
 mod remaining_copies;
+mod scattered;
 mod service_gaps;
 mod silent_owners;
 mod two_claims;

@@ -119,7 +119,8 @@ impl StopSimulation<'_> {
         let timeout = timeout.map(|millis| millis / 1e3);
         let shown = timeout.map_or_else(String::new, |timeout| format!(", {}", format_seconds(timeout)));
         let summary = format!(
-            "Slots {slots} have no owner until {candidate} is promoted. That takes longer than cluster-node-timeout{shown}."
+            "Slots {} have no owner until {candidate} is promoted. That takes longer than cluster-node-timeout{shown}.",
+            slots.abbreviate()
         );
 
         let lag = self
@@ -139,7 +140,8 @@ impl StopSimulation<'_> {
         let needs_all_slots = primary.setting("cluster-require-full-coverage") == Some("yes");
         let consequence = if needs_all_slots { " Then the whole cluster refuses commands." } else { "" };
         let summary = format!(
-            "Slots {slots} lose their owner: no other replica of {primary} is known to be able to take over.{consequence}"
+            "Slots {} lose their owner: no other replica of {primary} is known to be able to take over.{consequence}",
+            slots.abbreviate()
         );
         let content = Finding::new(subject(slots, primary), summary)
             .with_map("replicas", blocked)
@@ -210,7 +212,7 @@ impl StopSimulation<'_> {
                 let source = self.context.end_label(source);
                 let target = self.context.end_label(target);
                 let slots = &migration.slots;
-                let shown = if slots.is_empty() { String::new() } else { format!(" {slots}") };
+                let shown = if slots.is_empty() { String::new() } else { format!(" {}", slots.abbreviate()) };
                 let summary = format!("Slot migration open: slots{shown} move from {source} to {target}.");
                 let content = Finding::new(subject(slots, end), summary)
                     .with_evidence("source", &source)
@@ -291,7 +293,7 @@ fn last_candidate(shard: &ShardRoles, primary: &Member) -> Reason {
 fn no_candidate_left(shard: &ShardRoles, primary: &Member) -> Reason {
     let summary = format!(
         "Slots {} have no failover candidate until the nodes are back: do not stop {primary} in that time.",
-        shard.slots
+        shard.slots.abbreviate()
     );
     Reason { code: "no_failover_candidate", content: Finding::new(subject(&shard.slots, primary), summary) }
 }

@@ -69,7 +69,10 @@ pub(crate) fn measure_nodes(
         return Err(format!("{slots} no working owner: repair the cluster first"));
     }
     if !conflicting.is_empty() {
-        return Err(format!("slots {conflicting} have two primaries: repair the cluster first"));
+        return Err(format!(
+            "slots {} have two primaries: repair the cluster first",
+            conflicting.abbreviate()
+        ));
     }
     if !context.history.migrations.is_empty() {
         return Err("slots are being moved already: wait until that is done".to_owned());

@@ -80,7 +80,7 @@ fn find_several_owners(report: &Report) -> Decision {
     let slots = report.with_several_owners.non_empty()?;
     let headline =
         format!("Several primaries claim {} or have keys there.", format_count(slots.len(), "slot"));
-    let details = format!("Slots: {slots}.");
+    let details = format!("Slots: {}.", slots.abbreviate());
     Some(vec![
         Finding::new(Subject { slots: Some(slots), ..Subject::cluster() }, headline).with_details(details),
     ])
@@ -105,7 +105,7 @@ fn find_uncovered_slots(report: &Report) -> Decision {
         None => "Slots are uncovered.".to_owned(),
     };
 
-    let which = missing.as_ref().map(|slots| format!(" of {slots}")).unwrap_or_default();
+    let which = missing.as_ref().map(|slots| format!(" of {}", slots.abbreviate())).unwrap_or_default();
     let mut details = format!("No node that redis-cli has checked is the owner{which}.");
     let orphans = list_orphans(report);
     if !orphans.is_empty() {
@@ -172,7 +172,8 @@ fn find_split_brain(report: &Report) -> Decision {
     let claiming = claiming.map(|(node, _)| &node.address).collect_vec();
     let headline = format!("Split brain: several primaries claim {}.", format_count(shared.len(), "slot"));
     let details = format!(
-        "The owners of {shared} are {}. A failover or a migration during the run of redis-cli looks the same.",
+        "The owners of {} are {}. A failover or a migration during the run of redis-cli looks the same.",
+        shared.abbreviate(),
         claiming.iter().join(", ")
     );
     Some(vec![
@@ -220,7 +221,7 @@ fn find_open_slots(report: &Report) -> Decision {
         EvidenceValue::map(own.map(|((_, address), slots)| (address, slots.clone())))
     });
 
-    let slots = if open.is_empty() { String::new() } else { format!("Open slots: {open}. ") };
+    let slots = if open.is_empty() { String::new() } else { format!("Open slots: {}. ", open.abbreviate()) };
     let headline = "A slot migration has begun and has not ended.";
     let details = format!(
         "{slots}The migration has stalled, unless a resharding is running. Then a second run of redis-cli shows \

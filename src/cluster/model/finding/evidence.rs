@@ -114,7 +114,7 @@ impl fmt::Display for EvidenceValue {
             }
             Self::Flag(flag) => f.write_str(if *flag { "yes" } else { "no" }),
             Self::Text(text) => f.write_str(text),
-            Self::Slots(slots) => write!(f, "{slots}"),
+            Self::Slots(slots) => f.write_str(&slots.abbreviate()),
             Self::List(values) => f.write_str(&values.iter().join(", ")),
             Self::Map(values) => {
                 f.write_str(&values.iter().map(|(name, value)| format!("{name}: {value}")).join(", "))

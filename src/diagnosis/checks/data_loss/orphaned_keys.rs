@@ -104,9 +104,10 @@ fn find_keys_of_unassigned_slots(context: &Context<'_>, node: Node<'_>) -> Optio
     let given_back = slots_to_give_back(context, node).unwrap_or_default().union(&slots);
     let headline = format!("{} on {node}.", format_count(keys, "orphaned key"));
     let details = format!(
-        "No node owns {} {} {slots}.",
+        "No node owns {} {} {}.",
         choose_form(keys, "its", "their"),
-        choose_form(slots.len(), "slot", "slots")
+        choose_form(slots.len(), "slot", "slots"),
+        slots.abbreviate()
     );
 
     let finding = Finding::new(Subject::node(node.member), headline)

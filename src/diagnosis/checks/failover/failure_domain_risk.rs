@@ -122,7 +122,7 @@ fn evaluate_domain(context: &Context<'_>, kind: &str, place: &str, members: &[&M
             members.iter().filter(|m| m.is_primary()).fold(slots, |all, primary| all.union(&primary.slots));
         losses.push(format!("the quorum ({} of {} voting primaries)", lost.len(), voters));
     }
-    losses.push(format!("slots {slots}"));
+    losses.push(format!("slots {}", slots.abbreviate()));
 
     let preposition = if kind == "host" { "on" } else { "in" };
     let name = quote_free_text(place);

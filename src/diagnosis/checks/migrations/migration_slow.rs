@@ -52,7 +52,7 @@ fn build_finding(context: &Context<'_>, slow: LongMigrations<'_>) -> Finding {
     let age = format_seconds(longest);
     let headline = format!("Slot migration from {} to {} open for {at_least}{age}.", ends[0], ends[1]);
     let limit = format_seconds(context.limits.migration_slow_seconds);
-    let details = format!("That is more than {limit}, for slots {slots}.{left}{failed}");
+    let details = format!("That is more than {limit}, for slots {}.{left}{failed}", slots.abbreviate());
 
     let mechanism = open.first().map_or("", |open| open.mechanism.as_str());
     let finding = Finding::new(Subject::slots(slots.clone(), ends.clone()), headline)

@@ -71,7 +71,7 @@ impl StalledSlots {
 
     fn describe(&self) -> String {
         let Self { description, slots, .. } = self;
-        if slots.is_empty() { description.clone() } else { format!("{description} ({slots})") }
+        if slots.is_empty() { description.clone() } else { format!("{description} ({})", slots.abbreviate()) }
     }
 
     fn mechanism(&self) -> MigrationMechanism {
@@ -189,7 +189,9 @@ fn start_finding(context: &Context<'_>, ends: MigrationEnds, slots: &SlotSet, st
     let (moved, details) = match &known_slots {
         None => (String::new(), format!("State: {state}.")),
         Some(slots) if slots.ranges().len() == 1 => (format!("{noun} {slots} "), format!("State: {state}.")),
-        Some(slots) => (format!("{} slots ", slots.len()), format!("State of slots {slots}: {state}.")),
+        Some(slots) => {
+            (format!("{} slots ", slots.len()), format!("State of slots {}: {state}.", slots.abbreviate()))
+        }
     };
     let headline = format!("Slot migration stalled: {moved}from {source} to {target}.");
 

@@ -65,7 +65,8 @@ fn evaluate_target(context: &Context<'_>, target: Option<NodeId>, open: &[&OpenM
     let known_slots = SlotSet::union_of(open.iter().map(|open| &open.slots)).non_empty();
     let basis = if matches!(memory, MigrationMemory::OfNode { .. }) { "maxmemory" } else { "host" };
     let incoming_text = incoming.map_or("an unknown amount".to_owned(), format_bytes);
-    let slots_text = known_slots.as_ref().map_or_else(String::new, |slots| format!(" of slots {slots}"));
+    let slots_text =
+        known_slots.as_ref().map_or_else(String::new, |slots| format!(" of slots {}", slots.abbreviate()));
     let headline = format!(
         "Migration target {:.0} % full: {node} uses {} of {}.",
         share * 100.0,

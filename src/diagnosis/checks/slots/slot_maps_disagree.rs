@@ -105,9 +105,10 @@ fn build_finding(
     let count = format_count(slots.len(), "slot");
     let headline = format!("Slot maps differ on {}, in {count}.", join_first(&deviating, 1));
     let details = format!(
-        "According to {}, {} {slots} {} to {}. According to {}, {} to {}.",
+        "According to {}, {} {} {} to {}. According to {}, {} to {}.",
         deviating.iter().join(", "),
         choose_form(slots.len(), "slot", "slots"),
+        slots.abbreviate(),
         choose_form(slots.len(), "belongs", "belong"),
         join_names(&different),
         format_count(agreeing, "other node"),

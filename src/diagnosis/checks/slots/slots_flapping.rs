@@ -115,7 +115,7 @@ fn build_finding(
     let (which, details) = if slots.ranges().len() == 1 {
         (format!("slots {slots}"), String::new())
     } else {
-        (format!("{} slots", slots.len()), format!("The slots are {slots}."))
+        (format!("{} slots", slots.len()), format!("The slots are {}.", slots.abbreviate()))
     };
     let headline = format!(
         "{} gaps in the service of {which} of {owner} within {}, {} in total.",

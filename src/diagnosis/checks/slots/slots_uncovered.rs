@@ -191,7 +191,7 @@ fn start_finding(
         Some(owner) => format!("{count} {noun} uncovered ({:.1} %), in the shard of {owner}.", share * 100.0),
         None => format!("{count} {noun} uncovered ({:.1} %).", share * 100.0),
     };
-    let mut details = format!("{} {slots}: {why}.", choose_form(count, "Slot", "Slots"));
+    let mut details = format!("{} {}: {why}.", choose_form(count, "Slot", "Slots"), slots.abbreviate());
     if is_all_refused(context, slots) {
         details += &format!(" {ALL_REFUSED}.");
     }

@@ -83,8 +83,9 @@ fn build_finding(context: &Context<'_>, pair: (&Member, &Member), slots: &SlotSe
         if takes_writes == Some(false) { format!(" {loser} refuses commands.") } else { String::new() };
     let details = format!(
         "When the network heals, {loser} loses {loss}. Before that, {first_action}.{refusal} The two primaries claim {} \
-         {slots}, with epochs {} and {}.",
+         {}, with epochs {} and {}.",
         choose_form(slots.len(), "slot", "slots"),
+        slots.abbreviate(),
         winner.config_epoch,
         loser.config_epoch
     );

@@ -57,7 +57,7 @@ pub fn decide(view: &ClusterView, request: &Request, census: &Census) -> Decisio
     let is_contested = rivals.any(|row| row.id != heir.id && !row.slots.is_disjoint(&slots));
     if missing.is_empty() {
         match require_agreement(view, heir, &slots) {
-            Ok(()) => return Err(Stop::Done(format!("{heir} owns the slots {slots}."))),
+            Ok(()) => return Err(Stop::Done(format!("{heir} owns the slots {}.", slots.abbreviate()))),
             Err(stop) if !is_contested => return Err(stop),
             Err(_) => {}
         }
@@ -103,7 +103,7 @@ pub fn decide(view: &ClusterView, request: &Request, census: &Census) -> Decisio
         commands.push(NodeCommand::new(target, "CLUSTER BUMPEPOCH"));
     }
 
-    let summary = format!("{heir} gets {} ({slots}).", format_count(slots.len(), "slot"));
+    let summary = format!("{heir} gets {} ({}).", format_count(slots.len(), "slot"), slots.abbreviate());
     Ok(Plan { cautions, ..Plan::new(summary, commands, heir.id) })
 }
 
@@ -116,9 +116,13 @@ fn list_silent_primaries(view: &ClusterView) -> Vec<&Member> {
 pub fn decide_alone(node: &Server, slots: &SlotSet, has_ranges: bool) -> Decision {
     let missing = slots.difference(&SlotSet::union_of(node.rows.iter().map(|row| &row.slots)));
     if missing.is_empty() {
-        return Err(Stop::Done(format!("{node} owns the slots {slots}.")));
+        return Err(Stop::Done(format!("{node} owns the slots {}.", slots.abbreviate())));
     }
-    let summary = format!("{node}, which is alone, gets {} ({slots}).", format_count(slots.len(), "slot"));
+    let summary = format!(
+        "{node}, which is alone, gets {} ({}).",
+        format_count(slots.len(), "slot"),
+        slots.abbreviate()
+    );
     let command = write_slot_command(&node.target, "ADDSLOTS", &missing, has_ranges);
     Ok(Plan::new(summary, Vec::from_iter(command), ()))
 }
@@ -148,10 +152,11 @@ fn find_wanted_slots(view: &ClusterView, request: &Request) -> Result<SlotSet, S
             wanted = wanted.difference(&taken);
             serving.push(owner);
         } else if is_working {
-            return Err(Stop::Refuse(format!("{owner} owns the slots {taken}, and works.")));
+            return Err(Stop::Refuse(format!("{owner} owns the slots {}, and works.", taken.abbreviate())));
         } else if Some(owner.id) != request.from && !has_lost_to_heir(view, request, owner, &taken) {
             return Err(Stop::Refuse(format!(
-                "{owner} owns the slots {taken}. Bring it back, promote its replica, or name it with --from."
+                "{owner} owns the slots {}. Bring it back, promote its replica, or name it with --from.",
+                taken.abbreviate()
             )));
         }
     }
@@ -162,7 +167,7 @@ fn find_wanted_slots(view: &ClusterView, request: &Request) -> Result<SlotSet, S
         }
         return Err(Stop::Done(format!(
             "The slots {} are served by {}.",
-            request.slots,
+            request.slots.abbreviate(),
             list_nodes(serving)
         )));
     }

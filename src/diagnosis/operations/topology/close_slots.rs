@@ -152,7 +152,8 @@ pub fn decide_move(view: &ClusterView, owner: NodeId, target: NodeId) -> Decisio
     }
 
     let open = moving.union(&arrived);
-    let summary = format!("{target} gets {} ({open}) from {owner}.", format_count(open.len(), "slot"));
+    let summary =
+        format!("{target} gets {} ({}) from {owner}.", format_count(open.len(), "slot"), open.abbreviate());
     let mut plan = Plan::new(summary, commands, moving);
     if has_orphans_from_file(target) && list_marks(owner).next().is_none() {
         plan.cautions
@@ -281,8 +282,9 @@ pub fn decide_keep(view: &ClusterView, owner: NodeId, census: &Census) -> Decisi
         ))),
         _ => {
             let summary = format!(
-                "The marks of {} ({open}) are removed. No key moves.",
-                format_count(open.len(), "slot")
+                "The marks of {} ({}) are removed. No key moves.",
+                format_count(open.len(), "slot"),
+                open.abbreviate()
             );
             Ok(Plan { cautions, risks, ..Plan::new(summary, commands, ()) })
         }

@@ -247,7 +247,7 @@ fn require_same_cluster(
         Some(rival) => Err(Stop::Refuse(format!(
             "{node} and the node {} both claim the slots {}. One of them would delete its keys.",
             rival.id,
-            rival.slots.intersection(&own.slots)
+            rival.slots.intersection(&own.slots).abbreviate()
         ))),
         None => Ok(()),
     }

@@ -13,7 +13,7 @@ pub(in crate::status) fn format_migrations(result: &PollResult) -> impl Iterator
         let slots = if migration.slots.is_empty() {
             "slots".to_owned()
         } else {
-            format!("slots {}", migration.slots)
+            format!("slots {}", migration.slots.abbreviate())
         };
         let [source, target] = [migration.source, migration.target]
             .map(|id| id.map_or("?".to_owned(), |id| node_label(&result.view, id)));

@@ -55,8 +55,10 @@ fn build_finding(
     let count = format_count_with(slots.len(), "slot is", "slots are");
     let headline = format!("{count} open on {node} {label} only.");
     let noun = choose_form(slots.len(), "slot", "slots");
-    let details =
-        format!("Nothing moves {noun} {slots}. While a slot is open, redis-cli refuses to move any slot.");
+    let details = format!(
+        "Nothing moves {noun} {}. While a slot is open, redis-cli refuses to move any slot.",
+        slots.abbreviate()
+    );
 
     Finding::new(Subject { slots: Some(slots.clone()), ..Subject::node(member) }, headline)
         .with_details(details)
