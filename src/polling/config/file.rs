@@ -4,6 +4,8 @@ use std::path::{Path, PathBuf};
 
 use config::{Map, Value, ValueKind};
 use serde::Deserialize;
+use toml_parser::Source;
+use toml_parser::lexer::TokenKind;
 
 use super::errors::{ConfigErrors, MAX_SHOWN, Origin, position};
 use super::stray_characters::find_stray_characters;
@@ -13,6 +15,11 @@ use rce_cluster::model::text_encoding::{NO_UTF8, convert_to_utf8};
 
 /// Maximum size of a configuration file.
 pub(super) const MAX_BYTES: u64 = 16 * MIB;
+
+/// The limits of a TOML file. They are lower than those of YAML, because the parser has no limit of its own, and keeps the whole file in
+/// several forms. A table takes more than 1 kB, and `.a` is enough to begin one.
+const MAX_TOML_BYTES: u64 = MIB;
+const MAX_TOML_ITEMS: usize = 100_000;
 
 /// A configuration file that has been read, but not parsed. It may hold passwords, and so has no `Debug`.
 pub(super) struct ConfigFile {
@@ -25,7 +32,8 @@ pub(super) struct ConfigFile {
 impl ConfigFile {
     pub(super) fn open(path: &Path) -> Result<Self, ConfigErrors> {
         let path = path.to_owned();
-        match read_file(&path, MAX_BYTES).map(convert_to_utf8) {
+        let limit = if is_toml(&path) { MAX_TOML_BYTES } else { MAX_BYTES };
+        match read_file(&path, limit).map(convert_to_utf8) {
             Ok(bytes) => {
                 let text = String::from_utf8_lossy(&bytes).replace("\r\n", "\n").replace('\r', "\n");
                 Ok(Self { path, text, has_replacements: str::from_utf8(&bytes).is_err() })
@@ -92,7 +100,7 @@ impl ConfigFile {
     }
 
     pub(super) fn is_toml(&self) -> bool {
-        self.path.extension().is_some_and(|ending| ending.eq_ignore_ascii_case("toml"))
+        is_toml(&self.path)
     }
 
     /// The file, line and column of a byte offset in the text.
@@ -114,6 +122,14 @@ impl ConfigFile {
     }
 
     fn parse_toml(&self) -> Result<Value, ConfigErrors> {
+        if count_toml_items(&self.text) > MAX_TOML_ITEMS {
+            let message = format!(
+                "too large: wanted at most {MAX_TOML_ITEMS} keys, values, dots and opening brackets. Move what all clusters share to \
+                 `defaults`"
+            );
+            return Err(ConfigErrors::new(&Origin::File(self.path.clone()), &message));
+        }
+
         let (span, message) = match toml::Deserializer::parse(&self.text).map(Value::deserialize) {
             Ok(Ok(value)) => return Ok(value),
             Ok(Err(error)) => (error.span(), "number is too large: quote it to have it as text".to_owned()),
@@ -123,4 +139,26 @@ impl ConfigFile {
         let origin = span.map_or_else(|| Origin::File(self.path.clone()), |span| self.line(span.start));
         Err(ConfigErrors::new(&origin, &message))
     }
+}
+
+fn is_toml(path: &Path) -> bool {
+    path.extension().is_some_and(|ending| ending.eq_ignore_ascii_case("toml"))
+}
+
+/// Counts the keys and values of a TOML text, and the signs that can begin a table or a list.
+fn count_toml_items(text: &str) -> usize {
+    let is_item = |kind| {
+        !matches!(
+            kind,
+            TokenKind::Whitespace
+                | TokenKind::Newline
+                | TokenKind::Comment
+                | TokenKind::Equals
+                | TokenKind::Comma
+                | TokenKind::RightSquareBracket
+                | TokenKind::RightCurlyBracket
+                | TokenKind::Eof
+        )
+    };
+    Source::new(text).lex().filter(|token| is_item(token.kind())).count()
 }
