@@ -188,6 +188,11 @@ async fn run_configured(command: Option<&Subcommand>, config: &Config, sources: 
     let (subscriber, log) = log::subscriber(&config.log, io::stderr);
     log.adapt_to_journal();
 
+    let queries_nodes = !matches!(command, Some(Subcommand::Config(_) | Subcommand::Export(_)));
+    if queries_nodes {
+        config.read_pipes();
+    }
+
     match command {
         Some(Subcommand::Config(ConfigCommand::Check)) => print(&format!("OK {}\n", summary(config))),
         Some(Subcommand::Check(check)) => {
@@ -309,7 +314,9 @@ fn answer(result: Result<Output, MaintenanceError>) -> ExitCode {
     match result {
         Ok(Output { text, verdict }) => output::print(&text, exit_code::of_answer(verdict), UNKNOWN).into(),
         Err(MaintenanceError::Output(code)) => ExitCode::from(code),
-        Err(error @ MaintenanceError::UnknownNodes(_)) => fail(error, INVALID),
+        Err(error @ (MaintenanceError::UnknownNodes(_) | MaintenanceError::UnknownCluster { .. })) => {
+            fail(error, INVALID)
+        }
         Err(error @ MaintenanceError::Exporter(_)) => fail(error, UNKNOWN),
     }
 }

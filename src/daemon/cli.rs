@@ -3,6 +3,7 @@
 mod completions;
 mod examples;
 mod export;
+mod exporter_address;
 mod help;
 mod maintenance;
 mod mistaken_commands;
@@ -17,10 +18,12 @@ use clap::{Args, Command, CommandFactory, Parser};
 pub use completions::{CompletedShell, write_completions};
 pub use export::Export;
 pub use export::{ReceiverArguments, Scrape};
+use exporter_address::parse_exporter_address;
 pub use maintenance::{OkToStop, Plan, PlanDrain, PlanRebalance, PlanRestart};
 pub use mistaken_commands::explain_mistaken_command;
 use mistaken_commands::parse_seed;
-use rce_polling::config::Sources;
+use rce_cluster::model::address::{SEPARATE_PORT, is_port};
+use rce_polling::config::{Sources, split_seeds};
 pub use usage_error::revise_usage_error;
 
 const PROGRAM: &str = "redis-cluster-exporter";
@@ -114,8 +117,8 @@ pub struct CheckArguments {
     /// oldest first
     #[arg(long, value_name = "PATH")]
     pub from: Vec<PathBuf>,
-    /// Print the view of this running exporter at once, with its history and forecasts, and query no node: http://HOST:19121
-    #[arg(long, value_name = "URL", conflicts_with_all = ["seeds", "from"])]
+    /// Print the view of this running exporter at once, with its history and forecasts, and query no node: HOST:19121, or its URL
+    #[arg(long, value_name = "URL", value_parser = parse_exporter_address, conflicts_with_all = ["seeds", "from"])]
     pub exporter: Option<url::Url>,
 }
 
@@ -186,6 +189,15 @@ pub struct SeedArguments {
     /// unix:///path
     #[arg(value_name = "SEED", value_parser = parse_seed)]
     pub seeds: Vec<String>,
+}
+
+/// Accepts an argument with one or several seeds, unless one of them is only a port. The host before it would get the default port, where
+/// another cluster may reply.
+fn parse_addresses(text: &str) -> Result<String, String> {
+    if split_seeds(text).into_iter().any(is_port) {
+        return Err(SEPARATE_PORT.to_owned());
+    }
+    Ok(text.to_owned())
 }
 
 /// Flags that set configuration keys. Their values are validated together with the configuration file.

@@ -128,7 +128,8 @@ pub async fn run(
 
 /// Reads the configuration on another thread, so that a large file or a slow disk delays neither polls nor scrapes.
 async fn load_in_background(sources: Sources) -> Result<Config, ConfigErrors> {
-    let loaded = tokio::task::spawn_blocking(move || config::load(&sources)).await;
+    let loaded =
+        tokio::task::spawn_blocking(move || config::load(&sources).inspect(Config::read_pipes)).await;
     loaded.unwrap_or_else(|_| Err(ConfigErrors(vec!["reading the configuration panicked".to_owned()])))
 }
 

@@ -21,6 +21,7 @@ use tokio::sync::oneshot;
 use tokio::time::timeout;
 
 pub use file::{FileError, StateFile};
+pub(crate) use file_name::to_file_stem;
 use rce_analysis::history::History;
 use rce_cluster::model::log_message;
 use rce_polling::config::Cluster;

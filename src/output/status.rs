@@ -44,7 +44,9 @@ pub mod restart_plan {
 /// Whether nodes may be stopped: what `ok-to-stop` prints, and what its route returns.
 pub mod stop_answer {
     pub use crate::status::json::stop_answer::render_json;
-    pub use crate::status::terminal::stop_answer::{add_host_names, render_text, render_text_with_names};
+    pub use crate::status::terminal::stop_answer::{
+        add_host_names, begin_text, render_text, render_text_with_names,
+    };
 }
 
 use std::sync::Arc;

@@ -17,6 +17,7 @@ mod misplaced_keys;
 mod origins;
 mod paths;
 mod pem;
+mod pipes;
 mod ratios;
 mod raw;
 mod read;
@@ -46,6 +47,7 @@ pub use credentials::{Credentials, PasswordProgram, Secret};
 pub(crate) use credentials::{decode_secret, find_secret_mistake, trim_line};
 pub use errors::ConfigErrors;
 pub use paths::describe_path;
+pub use pipes::is_stream;
 use rce_cluster::model::address::{Address, Target};
 use rce_cluster::model::check_limits::{Expect, Limits};
 use rce_cluster::model::cluster_labels::ClusterLabels;
@@ -55,9 +57,13 @@ use rce_cluster::model::time::DEFAULT_POLL_INTERVAL;
 use rce_cluster::model::units;
 use rce_diagnosis::checks::CheckSettings;
 pub use redis_exporter::convert_redis_exporter;
+pub use seed::split_seeds;
 pub use selection::load_selected;
 pub use sharding::ExporterShard;
 pub use sources::{PREFIX, Sources};
+
+/// The port on which the exporter listens by default.
+pub const DEFAULT_WEB_PORT: u16 = 19121;
 
 /// Reads and validates the configuration. A reload calls this function again with the same sources.
 ///
@@ -111,6 +117,15 @@ pub struct Config {
     pub warnings: Vec<String>,
     /// The directory of the state files; `None` if nothing is stored.
     pub storage_path: Option<PathBuf>,
+}
+
+impl Config {
+    /// Calls [`Cluster::read_pipes`] for all clusters.
+    pub fn read_pipes(&self) {
+        for cluster in &self.clusters {
+            cluster.read_pipes();
+        }
+    }
 }
 
 /// When nodes are queried, and how long that may take. Key `poll:`.
@@ -190,6 +205,21 @@ impl Cluster {
     pub fn has_any_seed(&self, addresses: &[Target]) -> bool {
         self.seeds.iter().any(|seed| addresses.contains(seed))
     }
+
+    /// Reads those files of the login and of TLS that are pipes, and waits for their writers. Call it before the first poll, because that
+    /// wait would make queries time out. Errors are left to the connection that needs the file.
+    pub fn read_pipes(&self) {
+        for secret in [&self.credentials.username, &self.credentials.password].into_iter().flatten() {
+            if matches!(secret, Secret::File(path) if is_stream(path)) {
+                drop(secret.read());
+            }
+        }
+
+        let tls_files = self.tls.iter().flat_map(|tls| [&tls.ca_file, &tls.cert_file, &tls.key_file]);
+        for path in tls_files.flatten().filter(|path| is_stream(path)) {
+            drop(tls_files::read_pem(path, |_| Ok(())));
+        }
+    }
 }
 
 /// TLS towards the nodes. Key `tls:` of a cluster. Files are read again when they change.
@@ -241,7 +271,7 @@ pub struct Web {
 impl Default for Web {
     fn default() -> Self {
         Self {
-            listen: vec![SocketAddr::from((Ipv6Addr::UNSPECIFIED, 19121))],
+            listen: vec![SocketAddr::from((Ipv6Addr::UNSPECIFIED, DEFAULT_WEB_PORT))],
             config_file: None,
             enable_lifecycle: false,
             max_connections: 512,

@@ -53,6 +53,7 @@ pub use concurrency_limit::ConcurrencyLimit;
 use connection_probes::Prober;
 use endpoint_names::EndpointNames;
 use host_names::HostNameReader;
+pub use host_names::NameUse;
 use key_counts::KeyCounter;
 use new_addresses::NewAddresses;
 use nodes::Nodes;

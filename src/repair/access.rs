@@ -24,9 +24,11 @@ use rce_daemon::run::output::print_error;
 use rce_diagnosis::operations::arguments::Repair;
 use rce_diagnosis::operations::decision::Refusal;
 use rce_diagnosis::operations::nodes::{find_node, is_host_name, is_id, parse_target};
-use rce_polling::config::{self, Cluster, Config, Credentials, Poll, Secret, Sources, Web, describe_path};
+use rce_polling::config::{
+    self, Cluster, Config, Credentials, Poll, Secret, Sources, Web, describe_path, is_stream,
+};
 use rce_polling::dns::Resolver;
-use rce_polling::poll::{Poller, PollerContext};
+use rce_polling::poll::{NameUse, Poller, PollerContext};
 use rce_polling::query::Connector;
 
 /// How long a connection and its TLS handshake may take.
@@ -83,6 +85,7 @@ impl Access {
         sources: &Sources,
         password: Option<SecretString>,
     ) -> Result<Self> {
+        command.refuse_separate_port().map_err(RepairError::Invalid)?;
         let addresses = list_addresses(command, nodes, sources.names_clusters());
         let mut sources = sources.clone().without_sharding();
         let username = sources.flags.remove("--cluster.username").or(command.user.clone());
@@ -105,9 +108,10 @@ impl Access {
         this.host_names = nodes.iter().copied().filter(|it| is_host_name(it)).cloned().collect();
         this.username = username.or(this.cluster.operator.username.clone()).unwrap_or(this.username);
 
-        this.has_password_from_input = password_file.as_deref() == Some("-");
+        this.has_password_from_input =
+            password_file.as_ref().is_some_and(|file| file == "-" || is_stream(file.as_ref()));
         let password = match password_file {
-            Some(_) if this.has_password_from_input => Some(Secret::Value(read_password_line()?)),
+            Some(file) if file == "-" => Some(Secret::Value(read_password_line()?)),
             Some(file) => Some(Secret::File(file.into())),
             None => password.map(Secret::Value),
         };
@@ -115,6 +119,9 @@ impl Access {
             Some(password) => this.set_password(password),
             None => this.configured_nodes.extend(this.cluster.seeds.iter().cloned()),
         }
+
+        let credentials = this.operator_login.as_ref().unwrap_or(&this.cluster.credentials);
+        Cluster { credentials: credentials.clone(), ..this.cluster.clone() }.read_pipes();
         Ok(this)
     }
 
@@ -134,13 +141,17 @@ impl Access {
         sources.flags = other_flags;
         let mut given = Sources { flags, seeds: addresses, ..Sources::default() };
         let has_tls_flags = !given.flags.is_empty();
-        let count = given.seeds.len();
+        let has_addresses = !given.seeds.is_empty();
 
         // The configuration accepts TLS flags only together with a seed. So a placeholder seed is added if there is none, and removed
         // below.
-        given.seeds.resize(count.max(1), "localhost".to_owned());
+        if !has_addresses {
+            given.seeds.push("localhost".to_owned());
+        }
         let (mut arguments, _) = load_cluster(&given, &[])?;
-        arguments.seeds.truncate(count);
+        if !has_addresses {
+            arguments.seeds.clear();
+        }
 
         let (mut cluster, config) = load_cluster(&sources, &arguments.seeds)?;
         if has_tls_flags || cluster.tls.is_none() {
@@ -304,7 +315,7 @@ impl Access {
         let poller = Poller::new(&cluster, self.poll, History::default(), PollerContext::default())
             .with_complete_first_poll()
             .without_commands(self.unneeded.clone());
-        if self.host_names.is_empty() { poller } else { poller.with_host_names() }
+        if self.host_names.is_empty() { poller } else { poller.with_host_names(NameUse::Selection) }
     }
 }
 

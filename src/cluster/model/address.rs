@@ -82,6 +82,14 @@ impl FromStr for Address {
     }
 }
 
+/// The error for a port that is a word of its own, as in `redis-cli --cluster check HOST PORT`.
+pub const SEPARATE_PORT: &str = "found a port alone, wanted host and port in one word, as in 10.0.0.1:6379";
+
+/// Whether a word is a port without a host.
+pub fn is_port(word: &str) -> bool {
+    word.trim().parse::<u16>().is_ok()
+}
+
 /// Whether a host is `localhost` or a loopback IP address.
 pub fn is_loopback(host: &str) -> bool {
     host == "localhost" || host.parse::<IpAddr>().is_ok_and(|address| address.is_loopback())

@@ -2,7 +2,7 @@
 
 use clap::Args;
 
-use super::{ReportFormat, SeedArguments};
+use super::{ReportFormat, SeedArguments, parse_addresses, parse_exporter_address};
 use rce_analysis::maintenance::slot_moves::Measure;
 use rce_cluster::model::address::Address;
 use rce_cluster::model::cluster_nodes::NodeId;
@@ -20,10 +20,10 @@ pub struct OkToStop {
     pub zones: Vec<String>,
     /// Address of any node of the cluster; can be repeated. Without it the configured clusters are queried; if there are none,
     /// NODE is the seed
-    #[arg(long = "seed", value_name = "SEED")]
+    #[arg(long = "seed", value_name = "SEED", value_parser = parse_addresses)]
     pub seeds: Vec<String>,
-    /// Ask this running exporter and query no node: http://HOST:19121
-    #[arg(long, value_name = "URL", conflicts_with = "seeds")]
+    /// Ask this running exporter and query no node: HOST:19121, or its URL
+    #[arg(long, value_name = "URL", value_parser = parse_exporter_address, conflicts_with = "seeds")]
     pub exporter: Option<url::Url>,
     /// Output format
     #[arg(long, value_enum, default_value = "text")]
@@ -50,7 +50,7 @@ fn parse_node(text: &str) -> Result<String, String> {
     if text.contains('@') && !text.starts_with("unix://") {
         return Err("wanted host:port, host, node id or pod name, without user and password".to_owned());
     }
-    Ok(text.to_owned())
+    parse_addresses(text)
 }
 
 /// The commands below `plan`. They print steps and commands, and run nothing.

@@ -3,7 +3,7 @@
 
 use clap::{Command, CommandFactory};
 
-use super::Cli;
+use super::{Cli, parse_addresses};
 
 /// Finds the first command whose name `is_near` accepts.
 fn find_command(is_near: impl Fn(&str) -> bool) -> Option<String> {
@@ -46,7 +46,7 @@ pub(super) fn parse_seed(text: &str) -> Result<String, String> {
         Some(command) => Err(format!(
             "did you mean the command `{command}`? If it is a host name, add the port, as in HOST:6379"
         )),
-        None => Ok(text.to_owned()),
+        None => parse_addresses(text),
     }
 }
 

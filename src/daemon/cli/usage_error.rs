@@ -11,8 +11,10 @@ const OTHER_WORDS: &str = "a addr all auth bind ca cacert cafile check color col
                            port quiet redis run seeds server servers silent socket target telemetry text timeout uri url valkey verbose \
                            yaml yes";
 
+const ADDRESS_TIP: &str = "give the address without a flag, as in 10.0.0.1:6379";
+
 /// Flags of `redis-cli`, each with what to write instead.
-const REDIS_CLI_FLAGS: [(&[&str], &str); 10] = [
+const REDIS_CLI_FLAGS: [(&[&str], &str); 13] = [
     (&["--tls"], "for TLS, write the address as rediss://HOST:PORT, or give --cluster.tls.ca-file"),
     (&["--cacert"], "use --cluster.tls.ca-file"),
     (&["--cert"], "use --cluster.tls.cert-file"),
@@ -21,13 +23,20 @@ const REDIS_CLI_FLAGS: [(&[&str], &str); 10] = [
     (&["--insecure"], "use --cluster.tls.insecure-skip-verify"),
     (&["--user"], "use --cluster.username"),
     (&["-a", "--pass", "--askpass"], "write the password into a file, and give --cluster.password-file"),
-    (&["-p", "-u"], "give the address without a flag, as in 10.0.0.1:6379"),
+    (&["-p", "-u"], ADDRESS_TIP),
+    (&["-s"], "give the socket without a flag, as in unix:///run/redis.sock"),
+    (&["-c", "-n"], "leave it out: the commands work on the whole cluster"),
+    (&["--cluster"], "leave it out, as in: redis-cluster-exporter check 10.0.0.1:6379"),
     (&["--json"], "check, ok-to-stop and plan print JSON with --format json"),
 ];
 
 /// Replaces words of the command line in an error by `…`, because any of them may be a password. It keeps the name of an unknown flag
-/// if that is certainly a name. A flag of `redis-cli` gets a tip.
+/// if that is certainly a name. A flag of `redis-cli` gets a tip. The help or the version becomes an error if more was asked for.
 pub fn revise_usage_error(mut error: Error, arguments: &[String]) -> Error {
+    if let Some(message) = explain_ignored_arguments(error.kind(), arguments) {
+        return Error::raw(ErrorKind::UnknownArgument, message);
+    }
+
     for kind in [ContextKind::InvalidValue, ContextKind::InvalidSubcommand] {
         if matches!(error.get(kind), Some(ContextValue::String(text)) if !text.is_empty()) {
             error.insert(kind, ContextValue::String("…".to_owned()));
@@ -52,6 +61,24 @@ pub fn revise_usage_error(mut error: Error, arguments: &[String]) -> Error {
         }
     }
     error
+}
+
+/// Explains the mistake if anything follows `-h` or `-V`. The parser stops at these flags, and the exit code would be 0. So a script would
+/// take `ok-to-stop -h HOST -p PORT` for a yes.
+fn explain_ignored_arguments(kind: ErrorKind, arguments: &[String]) -> Option<String> {
+    let (letter, tip) = match kind {
+        ErrorKind::DisplayHelp => ('h', format!("-h prints the help, and takes no host: {ADDRESS_TIP}")),
+        ErrorKind::DisplayVersion => ('V', "-V prints the version, and runs no command".to_owned()),
+        _ => return None,
+    };
+
+    // Programs that are written in Go have long flags with one dash.
+    let is_short =
+        |argument: &str| argument.starts_with('-') && !argument.starts_with("--") && argument != "-help";
+    let position = arguments.iter().position(|argument| is_short(argument) && argument.contains(letter))?;
+    let (_, attached) = arguments[position].split_once(letter)?;
+    let is_last = attached.is_empty() && position + 1 == arguments.len();
+    (!is_last).then(|| format!("unexpected arguments after '-{letter}'\n\n  tip: {tip}\n"))
 }
 
 /// Returns what to write in place of a flag of `redis-cli`.

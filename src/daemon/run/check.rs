@@ -21,10 +21,11 @@ use rce_cluster::model::finding::CheckState;
 use rce_cluster::model::migration::{MigrationMechanism, OpenMigration};
 use rce_cluster::model::time::MonotonicTime;
 use rce_diagnosis::checks::{CheckResult, MIGRATION_STALLED, ORPHANED_KEYS};
+use rce_diagnosis::operations::nodes::is_host_name;
 use rce_output::status::check_report::{BriefOptions, TextOptions};
 use rce_polling::capture::{self, CaptureError};
 use rce_polling::config::{Cluster, Config, Web, web_config};
-use rce_polling::poll::{ConcurrencyLimit, Poller, PollerContext};
+use rce_polling::poll::{ConcurrencyLimit, NameUse, Poller, PollerContext};
 
 /// Time limit for counting all keys of a cluster. If it is exceeded, the result of `orphaned_keys` is unknown.
 const KEY_COUNT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -102,7 +103,7 @@ async fn poll_first(
     cluster: &Arc<Cluster>,
     context: &PollerContext,
 ) -> (Poller, PollResult) {
-    let mut poller = create_poller(config, cluster, History::default(), context);
+    let mut poller = create_poller(config, cluster, History::default(), context, NameUse::Labels);
     let result = poller.poll().await;
 
     if !result.view.has_reply()
@@ -110,7 +111,7 @@ async fn poll_first(
             config.storage_path.as_ref().and_then(|path| StateFile::new(path, &cluster.name).peek())
     {
         let history = History::from_saved_addresses(state, &cluster.seeds, result.view.polled_at);
-        let mut poller = create_poller(config, cluster, history, context);
+        let mut poller = create_poller(config, cluster, history, context, NameUse::Labels);
         let result = poller.poll().await;
         if result.view.count_reachable() > 0 {
             print_error(&format!(
@@ -194,13 +195,16 @@ fn has_motionless_slot(result: &PollResult, first: MonotonicTime) -> bool {
         && result.history.migrations.iter().any(is_motionless)
 }
 
-/// Creates a poller for every configured cluster that queries as much as possible in its first poll.
-pub(super) fn create_pollers(config: &Config) -> Vec<Poller> {
+/// Creates a poller for every configured cluster that queries as much as possible in its first poll. `nodes` are the arguments that
+/// name nodes.
+pub(super) fn create_pollers(config: &Config, nodes: &[String]) -> Vec<Poller> {
+    let has_name = nodes.iter().any(|node| is_host_name(node));
+    let name_use = if has_name { NameUse::Selection } else { NameUse::Labels };
     let context = PollerContext::default();
     config
         .clusters
         .iter()
-        .map(|cluster| create_poller(config, cluster, History::default(), &context))
+        .map(|cluster| create_poller(config, cluster, History::default(), &context, name_use))
         .collect()
 }
 
@@ -214,11 +218,12 @@ fn create_poller(
     cluster: &Arc<Cluster>,
     history: History,
     context: &PollerContext,
+    name_use: NameUse,
 ) -> Poller {
     Poller::new(cluster, config.poll, history, context.clone())
         .with_local_commands(cluster)
         .with_complete_first_poll()
-        .with_host_names()
+        .with_host_names(name_use)
 }
 
 /// Runs all checks on recorded polls of one cluster, oldest first, and returns the last result.

@@ -1,10 +1,12 @@
 //! The command `check --exporter`: prints the report of a running exporter, and queries no node.
 
+use serde::Deserialize;
 use serde_json::Value as Json;
+use serde_json::value::RawValue;
 use url::Url;
 
 use super::check::{choose_brief_options, has_colours};
-use super::http_client::{self, HttpResponse, encode};
+use super::http_client::{self, encode};
 use super::output;
 use crate::cli::ReportFormat;
 use rce_cluster::model::control_characters::replace_in_lines;
@@ -45,21 +47,16 @@ pub async fn fetch_report(
     let path = write_path(&base, cluster, format);
 
     let response = http_client::get(exporter, &path, "application/json").await;
-    let HttpResponse { status, body } = response.map_err(ReportError::Exporter)?;
-    let first_line = body.lines().next().unwrap_or_default();
-    if status == 400
+    let response = response.map_err(ReportError::Exporter)?;
+    if response.status == 400
         && cluster.is_some()
-        && let Some(problem) = first_line.strip_prefix("400: ")
+        && let Some(problem) = response.excerpt().strip_prefix("400: ")
     {
         return Err(ReportError::UnknownCluster(problem.to_owned()));
     }
 
-    let report = if status == 200 { parse_report(&body) } else { None };
-    report.ok_or_else(|| {
-        ReportError::Exporter(format!(
-            "{origin} sent no report, but status {status}: {first_line:.200}\nWanted an exporter of version 0.12.0 or later."
-        ))
-    })
+    let report = if response.status == 200 { parse_report(&response.body) } else { None };
+    report.ok_or_else(|| ReportError::Exporter(response.explain(exporter, "report")))
 }
 
 fn write_path(base: &str, cluster: Option<&str>, format: ReportFormat) -> String {
@@ -83,12 +80,20 @@ fn write_path(base: &str, cluster: Option<&str>, format: ReportFormat) -> String
     path
 }
 
-fn parse_report(body: &str) -> Option<ExporterReport> {
-    let reply: Json = serde_json::from_str(body).ok()?;
-    let mut verdicts = Severity::ALL.map(Verdict::Firing).into_iter().chain([Verdict::Ok, Verdict::Unknown]);
-    let verdict = verdicts.find(|verdict| reply["verdict"] == verdict.as_str())?;
+/// The body of the route. The report is parsed only after the verdict has shown that an exporter sent it.
+#[derive(Deserialize)]
+struct ReportBody<'a> {
+    verdict: &'a str,
+    #[serde(borrow)]
+    report: &'a RawValue,
+}
 
-    let text = match &reply["report"] {
+fn parse_report(body: &[u8]) -> Option<ExporterReport> {
+    let reply: ReportBody<'_> = serde_json::from_slice(body).ok()?;
+    let mut verdicts = Severity::ALL.map(Verdict::Firing).into_iter().chain([Verdict::Ok, Verdict::Unknown]);
+    let verdict = verdicts.find(|verdict| reply.verdict == verdict.as_str())?;
+
+    let text = match &serde_json::from_str(reply.report.get()).ok()? {
         Json::String(text) if has_colours() => keep_only_colours(text),
         Json::String(text) => replace_in_lines(text),
         report @ Json::Object(_) => output::format_json(report),

@@ -55,7 +55,12 @@ pub async fn check_health(web: &Web) -> Result<(), Unhealthy> {
         {
             return Ok(());
         }
-        Ok(Some(response)) => format!("{:?} {}\n{}", response.version(), response.status(), response.body()),
+        Ok(Some(response)) => format!(
+            "{:?} {}\n{}",
+            response.version(),
+            response.status(),
+            String::from_utf8_lossy(response.body())
+        ),
         Err(RequestError::NotHttp(text)) => text,
         Err(RequestError::TooLarge(limit)) => describe_too_large(limit),
         Err(RequestError::Connection(error)) => return Err(Unhealthy::Connection(address, error)),
@@ -85,7 +90,7 @@ pub fn find_sources_of_container(own: &Sources) -> Option<Sources> {
 async fn send_request(
     address: SocketAddr,
     plain_http: bool,
-) -> Result<Option<Response<String>>, RequestError> {
+) -> Result<Option<Response<Vec<u8>>>, RequestError> {
     let stream = TcpStream::connect(address).await.map_err(RequestError::Connection)?;
     if !plain_http {
         return Ok(None);

@@ -9,7 +9,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use bytes::Bytes;
 use futures_util::future::{maybe_done, select};
-use http_body_util::{BodyExt, Empty, LengthLimitError, Limited};
+use http_body_util::{BodyExt, Empty};
 use hyper::client::conn::http1::{self, SendRequest};
 use hyper::header::{ACCEPT, AUTHORIZATION, CONNECTION, HOST};
 use hyper::http::request::Builder;
@@ -30,10 +30,45 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 /// Longest body that is accepted, in bytes.
 const MAX_BODY_BYTES: usize = 64 << 20;
 
+/// The most bytes of a body that an error shows.
+const MAX_EXCERPT_BYTES: usize = 200;
+
+/// A whole response. It may be from any program, so parse the body only into types that skip what they do not know. As a
+/// `serde_json::Value`, it can take 16 times its size.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct HttpResponse {
     pub(super) status: u16,
-    pub(super) body: String,
+    pub(super) body: Vec<u8>,
+}
+
+impl HttpResponse {
+    /// The beginning of the first line of the body.
+    pub(super) fn excerpt(&self) -> String {
+        let start = String::from_utf8_lossy(self.body.get(..MAX_EXCERPT_BYTES).unwrap_or(&self.body));
+        start.trim().lines().next().unwrap_or_default().to_owned()
+    }
+
+    /// Describes a response of `exporter` that does not have what was `wanted`, with the advice that follows from its status.
+    pub(super) fn explain(&self, exporter: &Url, wanted: &str) -> String {
+        let advice = match self.status {
+            401 if encode_credentials(exporter).is_some() => {
+                "The user or the password in the URL was refused."
+            }
+            401 => "Give a login in the URL, as in http://USER:PASSWORD@HOST:19121.",
+            404 if exporter.path() != "/" => {
+                "The URL has a path. Leave it out, unless a proxy serves the exporter there. --cluster.name chooses a cluster."
+            }
+            404 => "Another program listens there, or an exporter that is too old for this command.",
+            200..=299 => "Another program listens there.",
+            300..=399 => "Redirects are not followed. Give the address of the exporter itself.",
+            _ => "",
+        };
+
+        let origin = exporter.origin().ascii_serialization();
+        let text =
+            format!("{origin} sent no {wanted}, but status {}: {}\n{advice}", self.status, self.excerpt());
+        text.trim_end().to_owned()
+    }
 }
 
 /// Why a request has no response.
@@ -69,7 +104,9 @@ pub(super) async fn get(base: &Url, path: &str, accept: &str) -> Result<HttpResp
     match response.map_err(|_| format!("{shown} did not answer within {TIMEOUT:?}"))? {
         Ok(response) => Ok(HttpResponse { status: response.status().as_u16(), body: response.into_body() }),
         Err(RequestError::Connection(error)) => Err(format!("{shown}: {error}")),
-        Err(RequestError::NotHttp(_)) => Err(format!("{shown} does not speak HTTP: is it https?")),
+        Err(RequestError::NotHttp(_)) => Err(format!(
+            "{shown} does not speak HTTP: is it https? Or is it the port of a node, and not of the exporter?"
+        )),
         Err(RequestError::TooLarge(limit)) => Err(format!("{shown} answered: {}", describe_too_large(limit))),
     }
 }
@@ -78,7 +115,7 @@ pub(super) fn describe_too_large(limit: usize) -> String {
     format!("a body of more than {limit} bytes, which is too large")
 }
 
-async fn send(base: &Url, path: &str, accept: &str) -> Result<Response<String>, RequestError> {
+async fn send(base: &Url, path: &str, accept: &str) -> Result<Response<Vec<u8>>, RequestError> {
     let host = base.host_str().ok_or_else(|| RequestError::from_message("the URL has no host"))?;
     let port =
         base.port_or_known_default().ok_or_else(|| RequestError::from_message("the URL has no port"))?;
@@ -117,7 +154,7 @@ pub(super) async fn exchange(
     stream: impl AsyncRead + AsyncWrite + Unpin,
     request: Builder,
     max_body_bytes: usize,
-) -> Result<Response<String>, RequestError> {
+) -> Result<Response<Vec<u8>>, RequestError> {
     let request = request.header(CONNECTION, "close").body(Empty::new());
     let request = request.map_err(|error| RequestError::from_cause(&error))?;
     let handshake = http1::handshake(TokioIo::new(stream)).await;
@@ -139,8 +176,8 @@ async fn read_response(
     mut sender: SendRequest<Empty<Bytes>>,
     request: Request<Empty<Bytes>>,
     max_body_bytes: usize,
-) -> Result<Option<Response<String>>, RequestError> {
-    let (head, body) = match sender.send_request(request).await {
+) -> Result<Option<Response<Vec<u8>>>, RequestError> {
+    let (head, mut body) = match sender.send_request(request).await {
         Ok(response) => response.into_parts(),
         Err(error)
             if error.is_parse_too_large() || error.source().is_some_and(<dyn Error>::is::<io::Error>) =>
@@ -149,13 +186,17 @@ async fn read_response(
         }
         Err(_) => return Ok(None),
     };
-    match Limited::new(body, max_body_bytes).collect().await {
-        Ok(body) => {
-            Ok(Some(Response::from_parts(head, String::from_utf8_lossy(&body.to_bytes()).into_owned())))
+
+    // The frames are copied as they arrive. Collecting them first would take twice the memory.
+    let mut bytes = Vec::new();
+    while let Some(frame) = body.frame().await {
+        let data = frame.map_err(|error| RequestError::from_cause(&error))?.into_data().unwrap_or_default();
+        if bytes.len() + data.len() > max_body_bytes {
+            return Err(RequestError::TooLarge(max_body_bytes));
         }
-        Err(error) if error.is::<LengthLimitError>() => Err(RequestError::TooLarge(max_body_bytes)),
-        Err(error) => Err(RequestError::from_cause(&*error)),
+        bytes.extend_from_slice(&data);
     }
+    Ok(Some(Response::from_parts(head, bytes)))
 }
 
 /// Encodes a part of a path or a query.

@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use serde::Deserialize;
 use url::Url;
 
 use super::check::{create_pollers, poll_all};
@@ -18,6 +19,7 @@ use rce_analysis::maintenance::restart_plan::{self, RestartPlan};
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{Member, explain_missing_cluster};
+use rce_cluster::model::formats::join_first;
 use rce_diagnosis::advice::Reader;
 use rce_diagnosis::operations::node_selection::{NodeNames, select_nodes};
 use rce_diagnosis::operations::nodes::is_host_name;
@@ -40,6 +42,9 @@ pub enum MaintenanceError {
         "not found: {0}. Wanted host:port, a host, a node id or a pod name; or a zone of INFO availability_zone"
     )]
     UnknownNodes(String),
+    /// The exporter has no cluster of the given name.
+    #[error("the exporter has no cluster {name:?}, only: {}", join_first(.known, 10))]
+    UnknownCluster { name: String, known: Vec<String> },
     /// The exporter cannot be asked.
     #[error("{0}")]
     Exporter(String),
@@ -54,7 +59,7 @@ pub enum MaintenanceError {
 /// A name belongs to no node.
 pub async fn ok_to_stop(config: &Config, command: &OkToStop) -> Result<Output, MaintenanceError> {
     let names = command.names();
-    let mut results = poll_all(config, &mut create_pollers(config)).await;
+    let mut results = poll_all(config, &mut create_pollers(config, &names.nodes)).await;
     cli_password::mention_after_failed_login(&results);
     if command.nodes.iter().any(|name| is_host_name(name)) && !list_unknown(&results, &names).is_empty() {
         for result in &mut results {
@@ -145,41 +150,75 @@ pub async fn ask_exporter(
     let mut texts = Vec::new();
     let mut verdicts = Vec::new();
     let mut unknown = Vec::new();
-    for cluster in clusters {
-        let path = format!("/api/v1/clusters/{}/ok-to-stop?{}", encode(&cluster), query.join("&"));
-        let HttpResponse { status, body } = ask(exporter, &path, accept).await?;
-        let verdict = match status {
-            200 => Answer::Yes,
-            409 => Answer::No,
-            503 => Answer::CannotTell,
-            404 => {
-                unknown.push(body.trim().trim_start_matches("404: ").to_owned());
-                continue;
-            }
-            _ => return Err(MaintenanceError::Exporter(format!("status {status}: {}", body.trim()))),
+    for name in clusters {
+        let path = format!("/api/v1/clusters/{}/ok-to-stop?{}", encode(&name), query.join("&"));
+        let response = ask(exporter, &path, accept).await?;
+        if response.status == 404 {
+            unknown.push(response.excerpt().trim_start_matches("404: ").to_owned());
+            continue;
+        }
+
+        let Some((verdict, text)) = parse_answer(&response, command.format) else {
+            return Err(MaintenanceError::Exporter(response.explain(exporter, "answer")));
         };
         verdicts.push(verdict);
-        texts.push(body);
+        texts.push(text.to_owned());
     }
 
     if texts.is_empty() {
+        // The status 404 can also mean a wrong path, another program, or a wrong name of the cluster.
+        if let Some(name) = cluster {
+            let known = cluster_names(exporter).await?;
+            if !known.iter().any(|known| known == name) {
+                return Err(MaintenanceError::UnknownCluster { name: name.to_owned(), known });
+            }
+        }
         return Err(MaintenanceError::UnknownNodes(unknown.join("; ")));
     }
     Ok(Output { text: texts.join("\n"), verdict: worst(verdicts.into_iter()) })
 }
 
+/// Returns the verdict and the text of a response, if its body has the same verdict as its status. The status alone is not enough,
+/// because many web servers reply 200 to any path.
+fn parse_answer(response: &HttpResponse, format: ReportFormat) -> Option<(Answer, &str)> {
+    #[derive(Deserialize)]
+    struct AnswerBody<'a> {
+        ok_to_stop: &'a str,
+    }
+
+    let verdict = match response.status {
+        200 => Answer::Yes,
+        409 => Answer::No,
+        503 => Answer::CannotTell,
+        _ => return None,
+    };
+
+    let text = str::from_utf8(&response.body).ok()?;
+    let is_confirmed = match format {
+        ReportFormat::Text | ReportFormat::Brief => text.starts_with(stop_answer::begin_text(verdict)),
+        ReportFormat::Json => {
+            serde_json::from_str::<AnswerBody<'_>>(text).ok()?.ok_to_stop == verdict.as_str()
+        }
+    };
+    is_confirmed.then_some((verdict, text))
+}
+
 async fn cluster_names(exporter: &Url) -> Result<Vec<String>, MaintenanceError> {
-    let HttpResponse { status, body } = ask(exporter, "/api/v1/clusters", "application/json").await?;
-    let report: serde_json::Value = serde_json::from_str(&body).unwrap_or_default();
-    let clusters = report["clusters"].as_array().ok_or_else(|| {
-        // The error shows only the origin of the URL, which has no user name and no password.
-        let address = exporter.origin().ascii_serialization();
-        MaintenanceError::Exporter(format!(
-            "{address} does not list its clusters, status {status}: {}",
-            body.trim()
-        ))
-    })?;
-    Ok(clusters.iter().filter_map(|cluster| cluster["name"].as_str().map(str::to_owned)).collect())
+    #[derive(Deserialize)]
+    struct ClustersBody {
+        clusters: Vec<NamedCluster>,
+    }
+
+    #[derive(Deserialize)]
+    struct NamedCluster {
+        name: String,
+    }
+
+    let response = ask(exporter, "/api/v1/clusters", "application/json").await?;
+    let Ok(ClustersBody { clusters }) = serde_json::from_slice(&response.body) else {
+        return Err(MaintenanceError::Exporter(response.explain(exporter, "list of clusters")));
+    };
+    Ok(clusters.into_iter().map(|cluster| cluster.name).collect())
 }
 
 async fn ask(exporter: &Url, path: &str, accept: &str) -> Result<HttpResponse, MaintenanceError> {
@@ -191,7 +230,7 @@ async fn ask(exporter: &Url, path: &str, accept: &str) -> Result<HttpResponse, M
 /// # Errors
 /// No node has one of the zones, or the output cannot be written.
 pub async fn plan_restart(config: &Config, command: &PlanRestart) -> Result<Output, MaintenanceError> {
-    let mut pollers = create_pollers(config);
+    let mut pollers = create_pollers(config, &[]);
     let mut results = poll_all(config, &mut pollers).await;
     cli_password::mention_after_failed_login(&results);
     let names = NodeNames { nodes: Vec::new(), zones: command.zones.clone() };

@@ -35,7 +35,7 @@ type PlanResult = Result<MovePlan, String>;
 /// Plans how to even out the primaries of every configured cluster.
 pub async fn plan_rebalance(config: &Config, command: &PlanRebalance) -> Output {
     announce_measurement(config.poll.interval);
-    let clusters = config.clusters.iter().zip(create_pollers(config));
+    let clusters = config.clusters.iter().zip(create_pollers(config, &[]));
     let plans = clusters.map(async |(cluster, mut poller)| {
         let (result, statistics) = measure(&mut poller, config.poll.interval).await;
         let plan = plan_for_cluster(cluster, &result, statistics, Goal::Even(command.by));
@@ -51,7 +51,7 @@ pub async fn plan_rebalance(config: &Config, command: &PlanRebalance) -> Output 
 /// No node has this name.
 pub async fn plan_drain(config: &Config, command: &PlanDrain) -> Result<Output, MaintenanceError> {
     let names = NodeNames { nodes: vec![command.node.clone()], zones: Vec::new() };
-    let mut pollers = create_pollers(config);
+    let mut pollers = create_pollers(config, &names.nodes);
     let first_polls = poll_all(config, &mut pollers).await;
 
     let mut silent = Vec::new();

@@ -10,7 +10,7 @@ const HASH_BYTES: usize = 16;
 
 /// Converts the name of a cluster into the stem of a file name. A simple name such as `orders-eu.1` stays as it is. Any other name gets a
 /// `+` and a hash, and simple names contain no `+`. The result has no capital letters, because some file systems ignore case.
-pub(super) fn to_file_stem(cluster: &str) -> String {
+pub(crate) fn to_file_stem(cluster: &str) -> String {
     let is_simple = |c: char| matches!(c, 'a'..='z' | '0'..='9' | '-' | '_' | '.');
     if cluster.chars().all(is_simple) && cluster.starts_with(|c: char| c.is_ascii_alphanumeric()) {
         return cluster.to_owned();

@@ -8,7 +8,9 @@ mod values;
 
 use clap::Args;
 
+use super::nodes::{is_id, parse_target};
 pub use keys::{CutAof, Hold, MoveOrphans, Rejoin, Release, Restore, Save, Saved};
+use rce_cluster::model::address::{SEPARATE_PORT, is_port};
 pub use topology::{Assign, CloseSlots, CopyFunctions, Forget, Meet, Promote, Resync, Set, Wait};
 use values::parse_node;
 pub(crate) use values::parse_slots;
@@ -37,6 +39,31 @@ pub struct Repair {
     /// The user whose password is in REDISCLI_AUTH or VALKEYCLI_AUTH [default: operator.username, or default]
     #[arg(long, value_name = "NAME", global = true, display_order = 103)]
     pub user: Option<String>,
+}
+
+impl Repair {
+    /// Refuses a host and its port as two words. `save HOST 7000` would save the node on the default port into the file `7000`.
+    ///
+    /// # Errors
+    /// One argument is a host without a port, and another one can be a port. A number alone can be a file, or the beginning of an id.
+    pub fn refuse_separate_port(&self) -> Result<(), String> {
+        let nodes = self.operation.list_nodes().into_iter().chain(&self.seeds);
+        let nodes = Vec::from_iter(nodes.flat_map(|list| list.split(',')));
+        let has_host_alone = nodes.iter().any(|it| parse_target(it).is_none() && !is_id(it) && !is_port(it));
+        if !has_host_alone {
+            return Ok(());
+        }
+
+        if nodes.into_iter().any(is_port) {
+            return Err(format!("Invalid node: {SEPARATE_PORT}."));
+        }
+        if let Operation::Save(Save { file: Some(file), .. }) = &self.operation
+            && file.to_string_lossy().split(',').any(is_port)
+        {
+            return Err(format!("Invalid file: {SEPARATE_PORT}. If it is a file, write ./ before its name."));
+        }
+        Ok(())
+    }
 }
 
 /// The operations of `repair`.

@@ -6,7 +6,8 @@ use std::path::{Path, PathBuf};
 
 use secrecy::{ExposeSecret, SecretString};
 
-use crate::bounded_read::{MIB, read_file};
+use super::pipes::read_file_or_pipe;
+use crate::bounded_read::MIB;
 use rce_cluster::model::text_encoding::{NO_UTF8, convert_to_utf8, is_invisible};
 
 /// Maximum size of a file with a user name or password.
@@ -39,7 +40,7 @@ impl Secret {
     pub fn read(&self) -> std::io::Result<SecretString> {
         match self {
             Self::Value(value) => Ok(value.clone()),
-            Self::File(path) => decode_secret(read_file(path, MAX_SECRET_BYTES)?)
+            Self::File(path) => decode_secret(read_file_or_pipe(path, MAX_SECRET_BYTES)?)
                 .ok_or_else(|| std::io::Error::other(NO_UTF8)),
         }
     }
@@ -158,7 +159,7 @@ impl Credentials {
     /// it equals a password that is given directly, which must not be printed.
     pub fn read_user_name(&self) -> Option<String> {
         let Some(name) = &self.username else { return Some(DEFAULT_USER.to_owned()) };
-        // A pipe can be read only once, and the login needs it.
+        // Commands that do not log in must leave a pipe unread.
         if matches!(name, Secret::File(path) if !path.is_file()) {
             return None;
         }

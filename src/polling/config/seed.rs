@@ -46,6 +46,53 @@ pub(super) fn resolve_lone_words(seeds: &mut [Seed], has_other_password: bool) {
     }
 }
 
+/// Splits an argument such as `host1:6379,host2:6379` or `redis://host1,redis://host2` into its seeds. A comma before an `@` belongs to
+/// the password, unless another URL begins after it.
+pub fn split_seeds(argument: &str) -> Vec<&str> {
+    let mut seeds = Vec::new();
+    for part in split_before_urls(argument) {
+        let is_path = part.starts_with('/') || part.starts_with("unix://");
+        if is_path || !part.contains(',') || Address::from_node_table(trim_pasted(part)).is_some() {
+            seeds.push(part);
+            continue;
+        }
+
+        let end_of_login = part.rfind('@').unwrap_or(0);
+        let commas = part.match_indices(',').map(|(at, _)| at).filter(|at| *at >= end_of_login);
+        seeds.extend(split_at_commas(part, commas));
+    }
+    seeds
+}
+
+/// Splits a text at each comma after which a URL begins.
+fn split_before_urls(text: &str) -> Vec<&str> {
+    let commas = text.match_indices(',').map(|(at, _)| at);
+    split_at_commas(text, commas.filter(|at| text.get(at + 1..).is_some_and(starts_with_scheme)))
+}
+
+/// Splits a text at the commas with these offsets. No part follows a comma at the end.
+fn split_at_commas(text: &str, commas: impl Iterator<Item = usize>) -> Vec<&str> {
+    let mut parts = Vec::new();
+    let mut start = 0;
+    for comma in commas {
+        parts.extend(text.get(start..comma));
+        start = comma + 1;
+    }
+    if start == 0 || start < text.len() {
+        parts.extend(text.get(start..));
+    }
+    parts
+}
+
+fn starts_with_scheme(text: &str) -> bool {
+    let scheme = text.trim_start().split_once("://").map(|(scheme, _)| scheme.to_lowercase());
+    scheme.is_some_and(|scheme| list_schemes().any(|known| known == scheme))
+}
+
+fn list_schemes() -> impl Iterator<Item = &'static str> + Clone {
+    SCHEMES.iter().map(|row| row.0).chain(["unix"])
+}
+
 impl Seed {
     /// The seed as text, without user name and password.
     pub(super) fn without_login(&self) -> String {
@@ -71,7 +118,7 @@ impl FromStr for Seed {
         }
 
         let Some((scheme, rest)) = text.split_once("://") else {
-            if text.contains(|c: char| c.is_whitespace() || matches!(c, ',' | ';')) {
+            if text.contains(is_separator) {
                 return Err(
                     "found several words, wanted one address: a list is written [host:port, host:port]"
                         .to_owned(),
@@ -95,9 +142,12 @@ impl FromStr for Seed {
             return unix(rest).map(Self::from);
         }
         let Some((_, tls)) = SCHEMES.iter().find(|row| row.0 == scheme) else {
-            let known = SCHEMES.iter().map(|row| row.0).chain(["unix"]);
-            return Err(format!("unknown scheme, {}", suggest(scheme, known)));
+            return Err(format!("unknown scheme, {}", suggest(scheme, list_schemes())));
         };
+        if rest.split(is_separator).skip(1).any(starts_with_scheme) {
+            return Err("found several URLs, wanted one: give each as an argument, or as an item of a list"
+                .to_owned());
+        }
 
         // The crate `url` is not used, because it takes a / in a password for the end of the host.
         let (login, host) = rest.rsplit_once('@').unwrap_or(("", rest));
@@ -115,6 +165,11 @@ impl FromStr for Seed {
             has_lone_word: !login.is_empty() && !login.contains(':'),
         })
     }
+}
+
+/// Whether people write this character between two addresses.
+fn is_separator(c: char) -> bool {
+    c.is_whitespace() || matches!(c, ',' | ';')
 }
 
 /// Parses a TCP address whose port may be absent.

@@ -11,6 +11,7 @@ use super::errors::{ConfigErrors, Origin, Report, parent};
 use super::file::ConfigFile;
 use super::merge_defaults::{ROOT, merge_defaults};
 use super::paths::describe_path;
+use super::seed::split_seeds;
 use super::tls_key::{EmptyTls, read_switch};
 
 /// The beginning of all environment variables of the exporter. The key follows, with `__` in place of each dot.
@@ -197,12 +198,6 @@ impl Sources {
 fn as_environment<'a>(values: impl IntoIterator<Item = (&'a String, impl Into<String>)>) -> Environment {
     let by_path = values.into_iter().map(|(name, value)| (format!("{ROOT}.{}", key_of(name)), value.into()));
     Environment::default().source(Some(by_path.collect()))
-}
-
-/// Splits an argument such as `host1:6379,host2:6379` into its seeds. A URL is not split, because a comma may belong to its password.
-fn split_seeds(argument: &str) -> Vec<&str> {
-    let is_list = argument.contains(',') && !argument.contains(['@', '/']);
-    if is_list { argument.split_terminator(',').collect() } else { vec![argument] }
 }
 
 /// Whether a variable was set by Kubernetes, and so is no setting. Kubernetes gives each container variables for every Service of its

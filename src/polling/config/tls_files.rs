@@ -12,7 +12,8 @@ use rustls::{CertificateError, OtherError, RootCertStore};
 
 use super::paths::describe_path;
 pub(super) use super::pem::{parse_certificates, parse_key};
-use crate::bounded_read::{MIB, read_file};
+use super::pipes::read_file_or_pipe;
+use crate::bounded_read::MIB;
 
 /// Maximum size of a file with certificates or a key. All public certificate authorities together take about 0.2 MiB.
 const MAX_BYTES: u64 = 8 * MIB;
@@ -71,7 +72,7 @@ pub fn key(file: &Path) -> Result<PrivateKeyDer<'static>, String> {
 
 /// Reads a file and parses it. The error names the file.
 pub(super) fn read_pem<T>(file: &Path, parse: impl Fn(&[u8]) -> Result<T, String>) -> Result<T, String> {
-    let text = read_file(file, MAX_BYTES).map_err(|error| error.to_string());
+    let text = read_file_or_pipe(file, MAX_BYTES).map_err(|error| error.to_string());
     text.and_then(|text| parse(&text)).map_err(|error| format!("{}: {error}", describe_path(file)))
 }
 

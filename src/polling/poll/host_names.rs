@@ -4,16 +4,19 @@
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use futures_util::{StreamExt, stream};
+use tokio::time::timeout;
 
 use super::Poller;
 use super::background_reads::BackgroundReads;
 use crate::config::Cluster;
 use crate::dns::Resolver;
 use rce_analysis::history::History;
-use rce_cluster::model::address::Address;
+use rce_cluster::model::address::{Address, Target, is_loopback};
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member, can_have_name};
 use rce_cluster::model::time::MonotonicTime;
@@ -25,6 +28,26 @@ const MAX_LOOKUPS: usize = 8;
 /// because DNS learns of a new pod only when the pod is ready.
 const FIRST_PAUSE: Duration = Duration::from_secs(15);
 const LAST_PAUSE: Duration = Duration::from_secs(1800);
+
+/// How long a poll waits for the next reply of DNS, if the names are only labels.
+const MAX_SILENCE: Duration = Duration::from_millis(400);
+
+/// What a command needs the names of the nodes for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum NameUse {
+    /// The names are shown next to the addresses. A DNS server that does not reply must not delay the command.
+    Labels,
+    /// A node was given by its name, so there is no answer without the names.
+    Selection,
+}
+
+/// How long a poll waits for the lookups that it has started.
+#[derive(Clone, Copy)]
+struct WaitLimits {
+    total: Duration,
+    /// The longest time without a reply.
+    silence: Duration,
+}
 
 /// The names of addresses. An address is missing if no DNS server replied.
 type NamesByAddress = BTreeMap<IpAddr, Vec<String>>;
@@ -46,14 +69,22 @@ pub(super) struct HostNameReader {
     next: BTreeMap<NodeId, NextLookup>,
     /// The running lookup. There is at most one, for all nodes that were due.
     lookup: BackgroundReads<DueNodes, NamesByAddress>,
-    /// How long a poll waits for the lookups. With `None` it does not wait, and a later poll gets the names.
-    wait_limit: Option<Duration>,
+    /// Set by the running lookup at each reply.
+    has_new_reply: Arc<AtomicBool>,
+    /// With `None` a poll does not wait, and a later poll gets the names.
+    wait_limits: Option<WaitLimits>,
 }
 
 impl Poller {
     /// Makes polls wait for the names of the nodes, for callers that need the names in the first poll.
-    pub fn with_host_names(mut self) -> Self {
-        self.host_name_reader.wait_limit = Some(self.poll_settings.timeout);
+    pub fn with_host_names(mut self, name_use: NameUse) -> Self {
+        // A command whose seed is a name waits for DNS in any case.
+        let mut named_seeds = self.host_name_reader.cluster.seeds.iter().filter_map(Target::named_address);
+        let needs_dns = name_use == NameUse::Selection || named_seeds.any(|seed| !is_loopback(&seed.host));
+
+        let total = self.poll_settings.timeout;
+        let silence = if needs_dns { total } else { MAX_SILENCE };
+        self.host_name_reader.wait_limits = Some(WaitLimits { total, silence });
         self
     }
 }
@@ -65,7 +96,8 @@ impl HostNameReader {
             cluster,
             next: BTreeMap::new(),
             lookup: BackgroundReads::default(),
-            wait_limit: None,
+            has_new_reply: Arc::default(),
+            wait_limits: None,
         }
     }
 
@@ -76,13 +108,31 @@ impl HostNameReader {
         }
     }
 
-    /// Looks up the names of the nodes that are due, waits for up to `wait_limit`, and adds them to the history. Does nothing without a
-    /// `wait_limit`.
+    /// Looks up the names of the nodes that are due, waits within the `wait_limits`, and adds the names to the history. Does nothing without
+    /// such limits, or if the lookups of an earlier poll still run.
     pub(super) async fn await_names(&mut self, view: &ClusterView, history: &mut History) {
-        let Some(limit) = self.wait_limit else { return };
+        let Some(limits) = self.wait_limits else { return };
+        if !self.lookup.is_empty() {
+            return;
+        }
+
         self.look_up_due(view);
-        for (nodes, names) in tokio::time::timeout(limit, self.lookup.finish()).await.unwrap_or_default() {
+        let found = timeout(limits.total, self.finish_unless_silent(limits.silence)).await;
+        for (nodes, names) in found.unwrap_or_default() {
             add_names(nodes, &names, history);
+        }
+    }
+
+    /// Waits for the running lookup. Returns nothing once a period of `silence` has passed without a reply.
+    async fn finish_unless_silent(&mut self, silence: Duration) -> Vec<(DueNodes, NamesByAddress)> {
+        loop {
+            self.has_new_reply.store(false, Relaxed);
+            if let Ok(found) = timeout(silence, self.lookup.finish()).await {
+                return found;
+            }
+            if !self.has_new_reply.load(Relaxed) {
+                return Vec::new();
+            }
         }
     }
 
@@ -116,10 +166,11 @@ impl HostNameReader {
         if !due.is_empty() {
             let resolver = Arc::clone(&self.resolver);
             let cluster = Arc::clone(&self.cluster);
+            let has_new_reply = Arc::clone(&self.has_new_reply);
             let addresses =
                 due.iter().map(|(id, ip)| (*ip, view.member(*id).is_none_or(Member::is_up))).collect();
             self.lookup.start(due, async move {
-                find_names(&resolver, addresses, &cluster.service.seed_hosts).await
+                find_names(&resolver, addresses, &cluster.service.seed_hosts, &has_new_reply).await
             });
         }
     }
@@ -140,13 +191,17 @@ async fn find_names(
     resolver: &Resolver,
     mut addresses: BTreeMap<IpAddr, bool>,
     seeds: &[String],
+    has_new_reply: &AtomicBool,
 ) -> NamesByAddress {
     let mut names = NamesByAddress::new();
     let mut lookups = stream::iter(addresses.clone().into_keys())
         .map(|ip| async move { (ip, resolver.find_names(ip).await) })
         .buffer_unordered(MAX_LOOKUPS);
     while let Some((ip, found)) = lookups.next().await {
-        names.extend(found.map(|found| (ip, found)));
+        if let Some(found) = found {
+            names.insert(ip, found);
+            has_new_reply.store(true, Relaxed);
+        }
     }
 
     if addresses.values().any(|is_up| *is_up) {

@@ -3,6 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use clap::Parser;
+use rce_daemon::cli::{Cli, Subcommand};
 use serde_json::Value as Json;
 
 use crate::common::ports::free_port;
@@ -104,4 +106,63 @@ async fn missing_exporter_is_unknown_and_a_second_source_is_invalid() {
     let (code, message) = check(&format!("http://{}/elsewhere", server.address), &[]).await;
     assert_eq!(code, 3);
     assert!(message.contains("sent no report, but status 404"), "{message}");
+}
+
+#[tokio::test]
+async fn address_needs_no_scheme_and_another_scheme_is_invalid() {
+    let server = start(&["orders"], limits(), false).await;
+    publish(&server, 0, |cluster, _| cluster);
+    let port = server.address.port();
+
+    for address in
+        [format!("localhost:{port}"), format!("127.0.0.1:{port}/"), format!("me:s3cret@127.0.0.1:{port}")]
+    {
+        let (code, report) = check(&address, &[]).await;
+        assert_eq!(code, 0, "{address}: {report}");
+    }
+
+    for address in
+        [format!("redis://:s3cret@127.0.0.1:{port}"), format!(":{port}"), "localhost:s3cret".to_owned()]
+    {
+        let (code, message) = check(&address, &[]).await;
+        assert_eq!(code, 4, "{address}: {message}");
+        assert!(message.contains("such as monitor1:19121") && !message.contains("s3cret"), "{message}");
+    }
+}
+
+#[test]
+fn host_alone_gets_the_port_of_the_exporter() {
+    for (address, wanted) in [
+        ("monitor1", "http://monitor1:19121/"),
+        ("[::1]", "http://[::1]:19121/"),
+        ("monitor1:80/redis", "http://monitor1/redis"),
+        ("https://monitor1", "https://monitor1/"),
+    ] {
+        let cli = Cli::try_parse_from(["program", "check", "--exporter", address]).unwrap();
+
+        let Some(Subcommand::Check(check)) = cli.command else { panic!("{address}") };
+        assert_eq!(check.exporter.unwrap().as_str(), wanted);
+    }
+}
+
+#[tokio::test]
+async fn ok_to_stop_tells_a_wrong_path_from_a_wrong_cluster_and_a_wrong_node() {
+    let server = start(&["orders"], limits(), false).await;
+    publish(&server, 0, |cluster, _| cluster);
+
+    for (path, arguments, wanted_code, wanted) in [
+        ("", "orders 10.0.0.4:6379", 0, "yes: stop"),
+        ("", "orders 10.0.0.1:6379 --format json", 1, r#""ok_to_stop":"no""#),
+        ("", "orders 10.0.0.9:6379", 4, "not in orders: node 10.0.0.9:6379"),
+        ("", "order 10.0.0.4:6379", 4, r#"no cluster "order", only: orders"#),
+        ("/metrics", "orders 10.0.0.4:6379", 3, "The URL has a path"),
+    ] {
+        let mut command = tokio::process::Command::new(env!("CARGO_BIN_EXE_redis-cluster-exporter"));
+        command.env_clear().args(["ok-to-stop", "--exporter", &format!("{}{path}", server.address)]);
+        let output = command.arg("--cluster.name").args(arguments.split(' ')).output().await.unwrap();
+
+        let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+        assert_eq!(output.status.code(), Some(wanted_code), "{text}");
+        assert!(text.contains(wanted), "{text}");
+    }
 }

@@ -28,7 +28,7 @@ fn accept(listener: &TcpListener) -> (TcpStream, Vec<String>) {
 fn start_proxy(listener: TcpListener) -> JoinHandle<Vec<(TcpStream, Vec<String>)>> {
     std::thread::spawn(move || {
         let mut open = Vec::new();
-        for (status, body) in [("200 OK", CLUSTERS), ("409 Conflict", "No: the last copy would stop.\n")] {
+        for (status, body) in [("200 OK", CLUSTERS), ("409 Conflict", "no: the last copy would stop.\n")] {
             let (mut stream, request) = accept(&listener);
             if !request[0].ends_with(" HTTP/1.1") {
                 stream.write_all(b"HTTP/1.1 426 Upgrade Required\r\nContent-Length: 0\r\n\r\n").unwrap();
@@ -76,7 +76,7 @@ fn gets_the_answer_through_a_proxy_that_refuses_http_1_0() {
         let proxy = start_proxy(listener);
 
         let answer = ask(&format!("http://admin:s3%40cret@{address}/redis/"));
-        assert_eq!(answer, (1, "No: the last copy would stop.\n".to_owned()));
+        assert_eq!(answer, (1, "no: the last copy would stop.\n".to_owned()));
 
         let connections = proxy.join().unwrap();
         assert_eq!(connections[0].1[0], "GET /redis/api/v1/clusters HTTP/1.1");
@@ -115,5 +115,86 @@ fn suggests_https_if_the_server_does_not_speak_http() {
         let (code, message) = ask_server(response.into());
         assert_eq!(code, 3, "{message}");
         assert!(message.contains("does not speak HTTP: is it https?"), "{message}");
+    }
+}
+
+/// The commands that ask an exporter. Each makes another first request.
+const COMMANDS: [&str; 4] = [
+    "check",
+    "ok-to-stop 127.0.0.1:1",
+    "ok-to-stop 127.0.0.1:1 --cluster.name orders",
+    "ok-to-stop 127.0.0.1:1 --cluster.name orders --format json",
+];
+
+/// Starts a server that gives the same response to all requests, and returns its address.
+fn serve_always(status: &str, body: &[u8]) -> String {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = listener.local_addr().unwrap().to_string();
+    let response = [format!("HTTP/1.1 {status}\r\n\r\n").as_bytes(), body].concat();
+    std::thread::spawn(move || {
+        loop {
+            drop(accept(&listener).0.write_all(&response));
+        }
+    });
+    address
+}
+
+/// Runs a command with 256 MiB of memory, as the chart allows. Returns its exit code and its errors.
+fn run_with_exporter(words: &str, exporter: &str) -> (Option<i32>, String) {
+    let mut command = Command::new("/bin/sh");
+    command.args([
+        "-c",
+        r#"ulimit -d 262144 && exec "$@""#,
+        "sh",
+        env!("CARGO_BIN_EXE_redis-cluster-exporter"),
+    ]);
+    let output = command.args(words.split(' ')).args(["--exporter", exporter]).env_clear().output().unwrap();
+    (output.status.code(), String::from_utf8(output.stderr).unwrap())
+}
+
+#[test]
+fn error_names_the_cause_that_the_status_shows() {
+    for (status, login, wanted) in [
+        ("200 OK", "", "Another program listens there."),
+        ("302 Found", "", "Redirects are not followed"),
+        ("401 Unauthorized", "", "Give a login in the URL"),
+        ("401 Unauthorized", "admin:s3cret@", "The user or the password in the URL was refused"),
+        ("404 Not Found", "", "or an exporter that is too old"),
+        ("503 Service Unavailable", "", "status 503: <p>Hello"),
+    ] {
+        let address = serve_always(status, b"<p>Hello\n");
+        for command in COMMANDS {
+            let (code, message) = run_with_exporter(command, &format!("{login}{address}"));
+
+            assert_eq!(code, Some(3), "{status}, {command}: {message}");
+            assert!(message.contains(wanted) && !message.contains("s3cret"), "{command}: {message}");
+            assert_eq!(message.contains("too old"), status.starts_with("404"), "{command}: {message}");
+        }
+    }
+}
+
+#[test]
+fn large_response_of_another_program_gets_a_short_refusal() {
+    let numbers = format!("[{}0]", "0,".repeat(30_000_000));
+    for body in [numbers.into_bytes(), vec![0xff; 60_000_000]] {
+        let address = serve_always("200 OK", &body);
+        for command in COMMANDS {
+            let (code, message) = run_with_exporter(command, &address);
+
+            assert_eq!(code, Some(3), "{command}: {message:.300}");
+            assert!(message.len() < 1000, "{command}: {message:.300}");
+        }
+    }
+}
+
+#[test]
+fn script_takes_no_other_web_server_for_a_yes() {
+    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/deploy/scripts/wait-ok-to-stop");
+    for (body, wanted) in [("<p>Hello\n", 2), ("yes: stop 127.0.0.1:1 in orders\n", 0)] {
+        let address = serve_always("200 OK", body.as_bytes());
+
+        let output = Command::new(script).args([&address, "orders", "127.0.0.1:1"]).output().unwrap();
+
+        assert_eq!(output.status.code(), Some(wanted), "{output:?}");
     }
 }

@@ -17,10 +17,13 @@ mod logins_in_addresses;
 mod notifications;
 mod owners;
 mod pasted_files;
+mod pipes;
+mod redis_cli_habits;
 mod reference;
 mod saved_files;
 mod secrets;
 mod several_clusters;
+mod silent_dns;
 #[cfg(unix)]
 mod systemd_service;
 mod tls_key;

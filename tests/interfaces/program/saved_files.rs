@@ -155,6 +155,11 @@ fn pasted_addresses_are_seeds() {
         ("::1:7000@17000", "[::1]:7000", ""),
         (" REDIS://h:1\u{a0}", "h:1", ""),
         ("h:1, i:2", "h:1 i:2", ""),
+        ("redis://h:1,redis://i:2", "h:1 i:2", ""),
+        ("redis://u:p@h:1, VALKEY://u:p@i:2,", "h:1 i:2", ""),
+        ("redis://u:p,w@h:1,redis://u:p,w@i:2,j:3", "h:1 i:2 j:3", ""),
+        ("h:1,redis://i:2,unix:///run/a,b", "h:1 i:2 unix:///run/a,b", ""),
+        ("redis://u:p,w@h:1", "h:1", ""),
         ("10.0.0.300", "10.0.0.300:6379", "no IPv4 address and no valid host name"),
     ] {
         let config = load(&Sources { seeds: vec![text.to_owned()], ..Sources::default() }).unwrap();
@@ -162,6 +167,39 @@ fn pasted_addresses_are_seeds() {
         assert_eq!(seeds.join(" "), wanted);
         assert_warning(&config, warning);
     }
+}
+
+#[test]
+fn several_urls_in_one_seed_are_not_taken_for_a_password() {
+    for separator in [",", " ", ";"] {
+        let seed = format!("redis://u:hunter2@h:1{separator}redis://u:hunter2@i:2");
+
+        let error = load_yaml(format!("clusters: [{{name: a, seeds: ['{seed}']}}]")).unwrap_err();
+
+        assert!(error.contains("found several URLs") && !error.contains("hunter2"), "{error}");
+    }
+}
+
+#[test]
+fn toml_file_is_refused_before_it_is_parsed_if_it_is_too_large() {
+    let file = tempfile::NamedTempFile::with_suffix(".toml").unwrap();
+    let load_toml = |text: String| {
+        fs::write(&file, text).unwrap();
+        load(&Sources { file: Some(file.path().into()), ..Sources::default() })
+            .map_err(|errors| errors.to_string())
+    };
+
+    for (text, wanted) in [
+        (format!("a = [{}]", "1,".repeat(4_000_000)), "larger than 1 MiB"),
+        ("[[a]]\nb = 1\n".repeat(50_000), "wanted at most 100000 keys"),
+        (format!("a = [{}]", "{},".repeat(200_000)), "wanted at most 100000 keys"),
+    ] {
+        let error = load_toml(text).unwrap_err();
+        assert!(error.contains(wanted), "{error}");
+    }
+
+    let clusters = (0..5000).map(|n| format!("[[clusters]]\nname = 'c{n}'\nseeds = ['10.0.0.1:6379']\n"));
+    assert_eq!(load_toml(clusters.collect()).unwrap().clusters.len(), 5000);
 }
 
 #[test]

@@ -60,3 +60,18 @@ async fn last_polls_of_check_overlap_and_the_report_has_the_order_of_the_configu
     let end_of_silent_poll = first["judged_at"].as_f64().unwrap() + TIMEOUT_SECONDS;
     assert!(second["judged_at"].as_f64().unwrap() < end_of_silent_poll, "{report:#}");
 }
+
+#[tokio::test]
+async fn capture_stays_in_its_directory_whatever_a_cluster_is_named() {
+    let dir = tempfile::tempdir().unwrap();
+    let node = FakeNode::healthy().spawn().await;
+    let clusters = ["..", ".", "Orders EU"].map(|name| (name, node.address()));
+
+    let mut program = configure(dir.path(), &clusters, &json!({}));
+    let output = program.args(["capture", "--out=out", "--config.file=config.yaml"]).output().await.unwrap();
+
+    assert!(output.status.success(), "{output:?}");
+    assert_eq!(fs::read_dir(dir.path()).unwrap().count(), 2, "only the configuration and the capture");
+    assert_eq!(fs::read_dir(dir.path().join("out")).unwrap().count(), clusters.len());
+    assert!(dir.path().join("out/Orders EU").is_dir());
+}

@@ -32,20 +32,25 @@ pub fn add_host_names(text: &str, view: &ClusterView) -> String {
     named
 }
 
+/// Returns the beginning of the text of an answer, which scripts and `ok-to-stop --exporter` read.
+pub fn begin_text(verdict: Answer) -> &'static str {
+    match verdict {
+        Answer::Yes => "yes:",
+        Answer::No => "no:",
+        Answer::CannotTell => "cannot tell:",
+    }
+}
+
 fn write_answer(
     out: &mut String,
     cluster: &str,
     answer: &StopAnswer,
     repairs: &[String],
 ) -> std::fmt::Result {
-    let verdict = match answer.verdict() {
-        Answer::Yes => "yes",
-        Answer::No => "no",
-        Answer::CannotTell => "cannot tell",
-    };
+    let verdict = begin_text(answer.verdict());
     match &answer.nodes[..] {
-        [] => writeln!(out, "{verdict}: {cluster}")?,
-        nodes => writeln!(out, "{verdict}: stop {} in {cluster}", nodes.join(", "))?,
+        [] => writeln!(out, "{verdict} {cluster}")?,
+        nodes => writeln!(out, "{verdict} stop {} in {cluster}", nodes.join(", "))?,
     }
 
     for reason in &answer.reasons {

@@ -3,10 +3,9 @@
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
-use std::path::Path;
 
 use crate::config::errors::Report;
-use crate::config::{Cluster, Secret, Tls, describe_path, tls_files, tls_key};
+use crate::config::{Cluster, Secret, Tls, describe_path, is_stream, tls_files, tls_key};
 use rce_cluster::model::address::Target;
 
 const NO_HOST: &str =
@@ -18,6 +17,7 @@ pub(super) fn add_warnings<'a>(clusters: impl Iterator<Item = (usize, &'a Cluste
     let mut by_files = BTreeMap::new();
     for (n, cluster) in clusters {
         let mut warnings = find_mistyped_hosts(cluster);
+        // Pipes are not checked, because reading them would consume their content.
         let credentials = &cluster.credentials;
         for (key, secret) in
             [("username_file", &credentials.username), ("password_file", &credentials.password)]
@@ -44,11 +44,6 @@ pub(super) fn add_warnings<'a>(clusters: impl Iterator<Item = (usize, &'a Cluste
             report.warn(format!("clusters[{n}].{key}"), message);
         }
     }
-}
-
-/// Whether a path is a pipe or a device. Such a file is not checked, because reading it would consume its content.
-fn is_stream(path: &Path) -> bool {
-    path.metadata().is_ok_and(|file| !file.is_file() && !file.is_dir())
 }
 
 fn find_mistyped_hosts(cluster: &Cluster) -> Vec<(String, String)> {
