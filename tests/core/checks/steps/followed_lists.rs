@@ -144,5 +144,8 @@ fn lists_repair_the_hard_states() {
         unwatched(VoterLostItsSlots, [Stopped, Works, Works], Works, Files::None),
         // An old hold would keep a new replica empty.
         watched(RestartedAndHeld, [Frozen, Dead, Dead], Works, Files::Aof),
+        // A node that returns would copy a replica, which no hold delays.
+        unwatched(ShardGivenToReplica, [Works, CutOff, Dead], Works, Files::Rdb),
+        watched(ShardGivenToReplica, [Works, Unreachable, Works], Works, Files::None),
     ]);
 }

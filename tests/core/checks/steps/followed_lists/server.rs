@@ -12,6 +12,7 @@ pub(super) const R1: Id = 1;
 pub(super) const R1B: Id = 2;
 pub(super) const M2: Id = 3;
 pub(super) const M3: Id = 5;
+pub(super) const R3: Id = 6;
 
 /// The primary of each server at the beginning.
 const PRIMARIES: [Option<Id>; 7] = [None, Some(M1), Some(M1), None, Some(M2), None, Some(M3)];
@@ -196,7 +197,11 @@ impl Server {
         self.table.rows[self.id].primary
     }
 
+    /// The ranges that the server serves. A replica serves none, even if its table gives it some.
     pub(super) fn own_ranges(&self) -> Vec<usize> {
+        if self.primary().is_some() {
+            return Vec::new();
+        }
         self.table.list_ranges(self.id)
     }
 

@@ -5,7 +5,7 @@ use rce_analysis::history::History;
 use rce_cluster::model::persistence::Persistence;
 
 use super::polls::poll;
-use super::server::{Id, M1, M2, M3, Network, Process, R1, R1B, Server};
+use super::server::{Id, M1, M2, M3, Network, Process, R1, R1B, R3, Server};
 use super::world::World;
 
 /// What is wrong with one server.
@@ -53,6 +53,9 @@ pub(super) enum Event {
     SlotLeftOpen,
     /// The primary of the second shard has deleted its slots only from its own table. Its peers wait for its vote, and it gives none.
     VoterLostItsSlots,
+    /// All slots of the shard went to a replica of another shard, after the faults of the replicas. The nodes of the shard then follow that
+    /// replica, and only its own table has an owner for the slots.
+    ShardGivenToReplica,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -97,6 +100,7 @@ pub(super) fn list_states() -> Vec<State> {
         ChainLostItsSlots,
         SlotLeftOpen,
         VoterLostItsSlots,
+        ShardGivenToReplica,
     ];
     let faults = [Works, Stopped, Frozen, CutOff, Unreachable, Dead];
     let files = [Files::None, Files::Rdb, Files::Aof, Files::RdbOnFullDisks];
@@ -242,9 +246,10 @@ impl Scene {
                 primary.has_failed_to_save = primary.is_disk_full;
                 self.wait(1);
             }
-            Event::SlotsGivenAway | Event::ShardGivenAway => {
+            Event::SlotsGivenAway | Event::ShardGivenAway | Event::ShardGivenToReplica => {
                 self.wait(1);
-                self.world.claim(M3, if event == Event::SlotsGivenAway { &[0] } else { &[0, 1] });
+                let receiver = if event == Event::ShardGivenToReplica { R3 } else { M3 };
+                self.world.claim(receiver, if event == Event::SlotsGivenAway { &[0] } else { &[0, 1] });
                 self.wait(2);
                 // Only the nodes that were away still have the deleted keys.
                 let now = self.world.now;

@@ -112,7 +112,7 @@ impl World {
         server.position = Position { history: number, ..server.position };
     }
 
-    /// Gives slots to a primary with a new epoch, as `CLUSTER ADDSLOTS` and `CLUSTER BUMPEPOCH` do.
+    /// Gives slots to a server with a new epoch, as `CLUSTER ADDSLOTS` and `CLUSTER BUMPEPOCH` do.
     pub(super) fn claim(&mut self, id: Id, ranges: &[usize]) {
         let epoch = self.next_number();
         let server = &mut self.servers[id];
@@ -358,7 +358,7 @@ impl World {
         let count_owners = |range: usize| {
             self.list_connected()
                 .into_iter()
-                .filter(|id| self.servers[*id].table.owners[range] == Some(*id))
+                .filter(|id| self.servers[*id].own_ranges().contains(&range))
                 .count()
         };
         (0..RANGES.len()).filter(|range| count_owners(*range) != 1).collect()
