@@ -378,5 +378,6 @@ fn list_shards<'a>(finding: &'a Finding, view: &'a ClusterView) -> impl Iterator
 fn list_guarded_nodes(finding: &Finding, view: &ClusterView) -> Vec<NodeId> {
     let shards = Vec::from_iter(list_shards(finding, view));
     let of_shards = view.members.iter().filter(|node| shards.contains(&&*node.shard)).map(|node| node.id);
-    of_shards.filter(|id| !finding.nodes_with_role(role::WITHOUT_COPY).contains(id)).collect()
+    let nodes = of_shards.chain(finding.nodes_with_role(role::KEEPER).iter().copied());
+    nodes.filter(|id| !finding.nodes_with_role(role::WITHOUT_COPY).contains(id)).collect()
 }

@@ -18,8 +18,8 @@ pub(super) use last_copies::recovery::{
 pub(super) use last_copies::rivals::with_rivals;
 pub(crate) use last_copies::{DISPLACED, DISPLACING};
 pub(super) use last_copies::{
-    find_primary_with_loss, has_stray_copy, may_have_last_copy, needs_protection, persistence_at_failure,
-    was_empty_at_failure, with_unsaved_nodes,
+    find_claiming_replica, find_primary_with_loss, has_stray_copy, may_copy_claiming_replica,
+    may_have_last_copy, needs_protection, persistence_at_failure, was_empty_at_failure, with_unsaved_nodes,
 };
 
 /// Whether the check with this code reports keys or writes that are gone.

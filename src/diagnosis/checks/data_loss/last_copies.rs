@@ -30,7 +30,7 @@ use rce_cluster::model::finding::Placeholder;
 use rce_cluster::model::persistence::Persistence;
 use rce_cluster::shard::{
     KeyShortage, Presence, find_heir, find_key_shortage, find_possible_owner, find_winner,
-    has_started_without_file, is_spare_copy, list_replicas, would_take_unassigned_slots,
+    has_started_without_file, is_absent, is_spare_copy, list_replicas, would_take_unassigned_slots,
 };
 use recovery::{is_started_first, is_started_later};
 
@@ -166,6 +166,7 @@ fn must_be_saved(context: &Context<'_>, node: &Member) -> bool {
         || starts_from_files
         || was_hidden_primary
         || has_stray_copy(view, node)
+        || may_copy_claiming_replica(view, node)
         || is_blocked_by_its_disk(view, node)
         || may_have_last_copy(context, node)
 }
@@ -198,6 +199,24 @@ pub(in crate::checks) fn has_stray_copy(view: &ClusterView, replica: &Member) ->
         && !view.owners().any(|owner| owner.has_history_of(replica))
 }
 
+/// Finds a replica that claims unassigned slots in its own node table, as after `CLUSTER ADDSLOTS` on that replica.
+pub(in crate::checks) fn find_claiming_replica(view: &ClusterView) -> Option<&Member> {
+    let unassigned = &view.coverage.unassigned;
+    if unassigned.is_empty() {
+        return None;
+    }
+
+    let is_claim = |row: &NodeRow| row.role == Some(Role::Replica) && !row.slots.is_disjoint(unassigned);
+    view.members.iter().find(|node| node.own_row().is_some_and(is_claim))
+}
+
+/// Whether an absent node may follow a replica that claims its former slots when it returns. A hold of a primary does not delay that full
+/// sync.
+pub(in crate::checks) fn may_copy_claiming_replica(view: &ClusterView, node: &Member) -> bool {
+    let has_owner = node.owns_slots() || view.primary_of(node).is_some_and(Member::owns_slots);
+    !has_owner && is_absent(view, node) && find_claiming_replica(view).is_some()
+}
+
 /// Returns the roles of a node whose keys the steps save, and a text with the figures by which a person decides whether to restore
 /// them.
 fn judge_save(context: &Context<'_>, node: &Member) -> (Vec<&'static str>, String) {
@@ -208,7 +227,7 @@ fn judge_save(context: &Context<'_>, node: &Member) -> (Vec<&'static str>, Strin
     if judge_last_copy(context, node) == LastCopy::Unknown {
         roles.push(role::SAVED_IN_DOUBT);
     }
-    if may_have_missed_slot_move(context, node) {
+    if may_have_missed_slot_move(context, node) || may_copy_claiming_replica(context.view, node) {
         roles.extend([role::MISSED_SLOT_MOVE, role::MISSED_DELETION]);
     } else if may_have_missed_deletion(context, node) {
         roles.push(role::MISSED_DELETION);

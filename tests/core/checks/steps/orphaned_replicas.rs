@@ -61,3 +61,32 @@ fn replica_is_saved_before_it_follows_a_primary_that_never_had_its_keys() {
         assert!(find("Save").unwrap() < find("Make").unwrap(), "{name}: {steps:#?}");
     }
 }
+
+/// The slots of the first shard are unassigned, and its nodes follow a replica of the third shard. One of them is cut off.
+fn with_chain_in_other_shard() -> Cluster {
+    let chain = follow(follow(healthy().unassign(0..=5460), "m1", "r3_1"), "r1_2", "r3_1");
+    chain.split(&["r1_1"]).link("r1_1", Link::Down { seconds: 30 })
+}
+
+#[test]
+fn replica_that_claims_slots_leaves_the_repair_to_a_person() {
+    let cluster =
+        with_chain_in_other_shard().told("r3_1", "r3_1", |row| row.slots = [(0, 5460)].into_iter().collect());
+
+    let checked = poll_all(&[cluster.clone(), cluster]);
+
+    let steps = checked.shown_steps("slots_uncovered");
+    assert!(steps[0].starts_with("Save") && steps[0].contains("10.0.0.4:6379"), "{steps:#?}");
+    assert!(steps.iter().any(|step| step.contains("ask a person")), "{steps:#?}");
+    let commands = checked.shown_commands("slots_uncovered");
+    assert!(commands.iter().all(|it| it.contains(" save ") || it.contains(" restore ")), "{commands:#?}");
+}
+
+#[test]
+fn chain_that_ends_at_a_working_owner_is_not_promoted_for_unassigned_slots() {
+    let cluster = follow(healthy().unassign(0..=5460), "r3_2", "r3_1");
+
+    let checked = poll_all(&[cluster.clone(), cluster]);
+
+    assert_eq!(checked.finding("slots_uncovered").situation, "no_node_has_keys");
+}

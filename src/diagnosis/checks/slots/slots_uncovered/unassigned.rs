@@ -1,14 +1,16 @@
 //! Slots that no node owns, according to most node tables. A node that still has their keys owned them, and can get them back.
 
 use super::start_finding;
-use crate::checks::data_loss::slots_to_give_back;
+use crate::checks::data_loss::{
+    find_claiming_replica, has_stray_copy, may_copy_claiming_replica, slots_to_give_back,
+};
 use crate::checks::failover::{Candidates, group_candidates};
 use crate::checks::framework::remembered::last_owned_slots;
 use crate::checks::node_states::{with_absent_nodes_of_its_shards, without_former_owners};
 use crate::checks::prelude::*;
 use rce_cluster::model::cluster_view::find_owner_that_lacks;
 use rce_cluster::shard::{
-    Presence, failover_candidates, list_absent_nodes, may_hide_keys, rank_replicas,
+    Presence, failover_candidates, find_root, list_absent_nodes, may_hide_keys, rank_replicas,
     would_take_unassigned_slots,
 };
 
@@ -38,6 +40,17 @@ fn choose_new_owner(context: &Context<'_>, slots: &SlotSet) -> Finding {
     let finding = start_finding(context, "unassigned", slots, None, &why)
         .with_optional_evidence("keys_held_by", holders);
     let finding = add_claimants(context, slots, finding);
+
+    let view = context.view;
+    if let Some(claimant) = find_claiming_replica(view) {
+        let may_have_keys =
+            |node: &&Member| has_stray_copy(view, node) || may_copy_claiming_replica(view, node);
+        return finding
+            .with_nodes(role::REPLICA, [claimant])
+            .with_nodes(role::KEEPER, view.members.iter().filter(may_have_keys))
+            .guarding_last_copy()
+            .in_situation("replica_claims_the_slots");
+    }
 
     let primaries = context.replying_primaries();
     let former_owners: Vec<(&Member, SlotSet)> =
@@ -143,7 +156,12 @@ fn find_replica_of_nobody<'a>(context: &Context<'a>, is_owner_unknown: bool) -> 
             !primary.is_primary() || (is_owner_unknown && is_stopped && primary.slots.is_empty())
         })
     });
-    let with_keys = replicas.filter(|member| member.count_shard_keys().is_some_and(|keys| keys > 0));
+    // A chain that ends at a working owner has the keys of that owner.
+    let is_served =
+        |member: &Member| find_root(view, member).is_some_and(|root| root.is_up() && root.owns_slots());
+    let with_keys = replicas
+        .filter(|member| !is_served(member))
+        .filter(|member| member.count_shard_keys().is_some_and(|keys| keys > 0));
     rank_replicas(view, with_keys).first().copied()
 }
 
