@@ -21,4 +21,5 @@ pub(super) use fragmentation_high::is_loading_or_forking;
 pub(super) use growth::with_growth;
 pub(super) use large_buffers::{find_slow_peer, with_steps_for_buffer};
 pub(super) use large_keys_and_slots::{find_plan_for_data, owners_measure, with_large_data};
+pub(super) use memory_exhaustion::MAX_BOUNDED_SHARE;
 pub(super) use steps_for_full_memory::{find_much_data, with_plan};

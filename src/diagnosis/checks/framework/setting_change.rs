@@ -1,7 +1,8 @@
 //! Settings that the steps for a finding change, with the values that the exporter calculated.
 
 use crate::checks::prelude::*;
-use rce_cluster::shard::find_harm;
+use rce_cluster::model::eviction::Eviction;
+use rce_cluster::shard::{find_cached_keys, find_harm};
 
 #[derive(Clone, Debug)]
 pub(in crate::checks) struct SettingChange<'a> {
@@ -87,6 +88,37 @@ pub(in crate::checks) fn raise_maxmemory<'a>(
     // No limit is lowered: nodes with a higher limit, and a primary without a limit, are left out.
     nodes.retain(|node| node.maxmemory().map_or(!node.member.is_primary(), |own| own <= raised));
     change_on_all(&nodes, "maxmemory", raised)
+}
+
+/// Measures the memory that the fullest node in the shard of `node` uses, and the bytes by which all its nodes can grow on their hosts.
+pub(in crate::checks) fn measure_shard_memory(context: &Context<'_>, node: Node<'_>) -> Option<(u64, u64)> {
+    let nodes = context.nodes_of_shard(node.member);
+    let used = nodes.iter().filter_map(Node::counted_memory).max()?;
+    let free = nodes.iter().filter_map(|node| context.free_memory(node.member)).min()?;
+    Some((used, free))
+}
+
+/// Computes the changes that lower `maxmemory` in the shard of `node` to what its hosts have room for, but not below the memory in use.
+/// Returns `None` unless the shard is a cache that can evict most of its keys. Other shards would refuse writes at such a limit.
+pub(in crate::checks) fn lower_cache_limit<'a>(
+    context: &Context<'a>,
+    node: Node<'_>,
+) -> Option<Vec<SettingChange<'a>>> {
+    const MIN_EVICTABLE_SHARE: f64 = 0.5;
+    /// A limit stays if it would fall by less than this share, because the used memory of a full cache varies by that much.
+    const MIN_CHANGE: f64 = 0.01;
+
+    let mut nodes = context.nodes_of_shard(node.member);
+    let primary = nodes.iter().find(|node| node.member.is_primary())?;
+    let is_cache = find_cached_keys(context.view, primary.snapshot) != Eviction::NoKeys;
+    if !is_cache || primary.evictable_share(primary.text("maxmemory_policy")?) < MIN_EVICTABLE_SHARE {
+        return None;
+    }
+
+    let (used, free) = measure_shard_memory(context, node)?;
+    let limit = used.saturating_add(free);
+    nodes.retain(|node| node.maxmemory().is_none_or(|own| own as f64 * (1.0 - MIN_CHANGE) > limit as f64));
+    Some(change_on_all(&nodes, "maxmemory", limit))
 }
 
 /// Fills in `redis-cli -h CHANGE_HOST -p CHANGE_PORT CONFIG SET SETTING VALUE`, which is repeated for each change. `CHANGED`

@@ -41,7 +41,7 @@ pub static CHECK: Check = check! {
 
 /// Share of the machine's memory that nodes may use if their `maxmemory` stops them there. The rest is for the system and for
 /// the pages that a fork copies.
-const MAX_BOUNDED_SHARE: f64 = 0.95;
+pub(in crate::checks) const MAX_BOUNDED_SHARE: f64 = 0.95;
 
 fn evaluate(context: &Context<'_>) -> CheckState {
     let primaries = context.replying_nodes().filter(has_limit).map(|node| evaluate_node(context, node));

@@ -7,7 +7,9 @@ use super::large_buffers::{
 };
 use super::large_keys_and_slots::{find_plan_for_data, with_large_data};
 use crate::checks::framework::remembered::memory_before_surge;
-use crate::checks::framework::setting_change::{raise_maxmemory, with_changes};
+use crate::checks::framework::setting_change::{
+    SettingChange, lower_cache_limit, raise_maxmemory, with_changes,
+};
 use crate::checks::prelude::*;
 use rce_cluster::model::replying_node::buffer_kinds::BufferKind;
 
@@ -59,6 +61,12 @@ pub(super) fn with_steps_for_full_host(
         return finding.with_nodes(role::NODE, [part.node.member]).in_situation(situation);
     }
 
+    if buffers.is_empty()
+        && let Some(changes) = lower_cache_limits(context, nodes)
+    {
+        return with_changes(finding, &changes).in_situation("cache_limit_too_high");
+    }
+
     let largest = nodes.iter().max_by_key(|node| node.snapshot.dataset_memory());
     let primary = largest.and_then(|node| find_much_data(context, *node, memory / nodes.len() as u64));
     let finding = with_large_data(context, finding, primary);
@@ -66,6 +74,15 @@ pub(super) fn with_steps_for_full_host(
         Some(largest) => with_steps_for_buffer(context, finding, largest.node, largest.kind),
         None => with_steps_for_no_memory(context, with_surge(context, finding, primary), primary),
     }
+}
+
+/// Computes the lower limits for the shards of these nodes; `None` unless all of them are caches.
+fn lower_cache_limits<'a>(context: &Context<'a>, nodes: &[Node<'_>]) -> Option<Vec<SettingChange<'a>>> {
+    let mut changes = Vec::new();
+    for shard in group_by(nodes, |node| &node.member.shard).values() {
+        changes.extend(lower_cache_limit(context, **shard.first()?)?);
+    }
+    Some(changes)
 }
 
 /// Returns the primary on which to search for large keys, if the dataset of `node` takes more than `LARGE_SHARE` of `memory`. For a

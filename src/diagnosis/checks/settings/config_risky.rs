@@ -3,7 +3,8 @@
 //!
 //! - `maxmemory 0`: only if the nodes of the host already use more than half of its memory, or if a node uses more than 1 GB
 //!   and `host_memory_bytes` is not set: then `memory_exhaustion` cannot see the limit of a container. With little data there
-//!   is nothing to limit, and 0 is the default. Limits that add up to more than the host has are as good as none.
+//!   is nothing to limit, and 0 is the default. Limits that add up to more than 95 % of the host are as good as none. If the
+//!   limit of one node is that high, it is reported however little the node uses.
 //! - `repl-backlog-size`: only if it holds less than the configured seconds of the shard's writes. An interruption of the
 //!   link that lasts longer than the backlog costs a full sync.
 //! - `client-output-buffer-limit` of replicas: only if a replica exceeds it during a full sync of this dataset, or (before

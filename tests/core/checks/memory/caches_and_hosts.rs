@@ -45,6 +45,65 @@ fn full_cache_within_the_memory_of_its_host_is_healthy() {
     assert_eq!(analyze(&fragmented).findings("memory_exhaustion").len(), 6, "the host has no memory left");
 }
 
+/// Gives all nodes but `m1` a host with plenty of memory.
+fn with_one_small_host(cluster: Cluster) -> Cluster {
+    let roomy = info_on_all(cluster, &[("total_system_memory", "64000000000")]);
+    roomy.info("m1", "total_system_memory", "10000000000")
+}
+
+#[test]
+fn cache_whose_limit_equals_its_host_gets_a_lower_limit() {
+    let warm = |policy, keys| {
+        let cluster = with_one_small_host(with_memory(policy, "10000000000", "7900000000", "8800000000"));
+        info_on_all(cluster, &[("db0", keys), ("evicted_keys", "5000"), ("mem_not_counted_for_evict", "0")])
+    };
+
+    for cache in [warm("allkeys-lru", "keys=9000,expires=0"), warm("volatile-lfu", "keys=9000,expires=9000")]
+    {
+        let checked = analyze(&cache);
+        assert_eq!(checked.finding("memory_exhaustion").situation, "cache_limit_too_high");
+        for code in ["memory_exhaustion", "config_risky"] {
+            let commands = checked.shown_commands(code);
+            let changes = commands.iter().filter(|line| line.ends_with("CONFIG SET maxmemory 7900000000"));
+            assert_eq!(changes.count(), 2, "the primary and its replica: {commands:#?}");
+        }
+    }
+
+    let lowered = analyze(&with_memory("allkeys-lru", "7900000000", "7900000000", "8800000000"));
+    assert!(lowered.is_clear("memory_exhaustion") && lowered.is_clear_so_far("config_risky"));
+
+    // These would refuse writes at a lower limit, or evict their few sessions.
+    for store in [warm("noeviction", "keys=9000,expires=9000"), warm("volatile-lru", "keys=9000,expires=900")]
+    {
+        let checked = analyze(&store);
+        assert_eq!(checked.finding("memory_exhaustion").situation, "no_memory_left");
+        assert_eq!(checked.finding("config_risky").situation, "no_room_for_a_limit");
+    }
+}
+
+#[test]
+fn full_cache_on_a_full_host_gets_no_command_that_evicts_keys() {
+    let full = with_memory("allkeys-lru", "9000000000", "8990000000", "9700000000");
+
+    let checked = analyze(&with_one_small_host(full));
+
+    checked.assert_steps("memory_exhaustion", &["Make room for forks"]);
+}
+
+#[test]
+fn limit_as_large_as_the_container_is_risky_before_the_cache_is_warm() {
+    let poll = |limit| {
+        let mut analyzer = Analyzer::new();
+        analyzer.setup.limits.host_memory_bytes = Some(4_000_000_000);
+        let empty = with_memory("allkeys-lru", limit, "10000000", "30000000");
+        analyzer.poll(&info_on_all(empty, &[("mem_not_counted_for_evict", "0")]))
+    };
+
+    let commands = poll("4000000000").shown_commands("config_risky");
+    assert!(commands[0].contains("CONFIG SET maxmemory 3180000000"), "{commands:#?}");
+    assert!(poll("3180000000").is_clear_so_far("config_risky"));
+}
+
 #[test]
 fn few_keys_with_a_ttl_do_not_prevent_full_memory() {
     let full = |keys: &str| {
@@ -128,10 +187,8 @@ fn maxmemory_that_the_host_does_not_have_is_risky() {
     let settings = evidence(too_much.finding("config_risky"), "settings");
     assert!(settings.contains("limits of 64.0 GB on a host of 10.0 GB"), "{settings}");
 
-    assert!(
-        analyze(&limited("64000000000", "4200000000")).is_clear_so_far("config_risky"),
-        "half of the host is free"
-    );
+    let half_free = analyze(&limited("10000000000", "4200000000"));
+    assert!(evidence(half_free.finding("config_risky"), "settings").contains("limits of 10.0 GB"));
     assert!(analyze(&limited("9000000000", "6000000000")).is_clear_so_far("config_risky"));
 
     let together = at_one_address(limited("5000000000", "1000000000"), "10.1.0.1");

@@ -1,7 +1,10 @@
 //! The rules of `config_risky`, one for each setting.
 
 use crate::checks::framework::remembered::bytes_written;
-use crate::checks::framework::setting_change::{SettingChange, change_on_all};
+use crate::checks::framework::setting_change::{
+    SettingChange, change_on_all, lower_cache_limit, measure_shard_memory,
+};
+use crate::checks::memory::MAX_BOUNDED_SHARE;
 use crate::checks::prelude::*;
 use crate::checks::replication::{enlarge_buffers_for_sync, estimate_full_sync};
 use rce_cluster::model::check_limits::risky_settings::{
@@ -78,22 +81,30 @@ const MAX_UNLIMITED_MEMORY: u64 = 1_000_000_000;
 const SAFE_NODE_TIMEOUTS: std::ops::RangeInclusive<u64> = 2_000..=60_000;
 
 fn find_maxmemory_risk<'a>(context: &Context<'a>, node: Node<'a>) -> Option<Risk<'a>> {
-    let has_limit = node.snapshot.unsigned_setting(MAXMEMORY)? > 0;
+    let own_limit = node.snapshot.unsigned_setting(MAXMEMORY)?;
+    let has_limit = own_limit > 0;
     let (used, total) = context.hosts().host_memory(node.member)?;
     let allowed = context.hosts().maxmemory_on_host(node.member);
-    if has_limit && allowed.is_none_or(|allowed| allowed <= total) {
+    // A provider chooses the limit of its nodes, and may keep their reserve outside the memory that INFO reports.
+    let is_managed = context.view.facts.is_managed();
+    let usable = if is_managed { total } else { (total as f64 * MAX_BOUNDED_SHARE) as u64 };
+    let is_too_high_alone = own_limit > usable && !is_managed;
+    if has_limit && !is_too_high_alone && allowed.is_none_or(|allowed| allowed <= usable) {
         return None;
     }
 
-    if used as f64 / total.max(1) as f64 > RISKY_HOST_SHARE {
+    if is_too_high_alone || used as f64 / total.max(1) as f64 > RISKY_HOST_SHARE {
         let used = format_bytes(used);
         let total = format_bytes(total);
-        let why = match allowed {
-            Some(allowed) if has_limit => {
-                format!("limits of {} on a host of {total}, of which {used} are used", format_bytes(allowed))
-            }
-            _ => format!("no limit, and the nodes of its host hold {used} of {total}"),
+        let why = if has_limit {
+            let limits = format_bytes(allowed.unwrap_or(own_limit));
+            format!("limits of {limits} on a host of {total}, of which {used} are used")
+        } else {
+            format!("no limit, and the nodes of its host hold {used} of {total}")
         };
+        if let Some(changes) = lower_cache_limit(context, node).filter(|changes| !changes.is_empty()) {
+            return Some(Risk::with_changes(why, changes));
+        }
         return Some(match find_largest_limit(context, node) {
             Some(limit) => Risk::with_changes(why, change_on_all(&[node], MAXMEMORY, limit)),
             None => Risk { why, changes: Vec::new(), situation: NO_ROOM_FOR_A_LIMIT },
@@ -117,10 +128,7 @@ fn find_maxmemory_risk<'a>(context: &Context<'a>, node: Node<'a>) -> Option<Risk
 /// The largest `maxmemory` that all nodes of the shard can reach together with the other nodes of their hosts. `None` if the
 /// shard would be so close to that limit that `memory_exhaustion` fires.
 fn find_largest_limit(context: &Context<'_>, node: Node<'_>) -> Option<u64> {
-    let nodes = context.nodes_of_shard(node.member);
-    let used = nodes.iter().filter_map(Node::counted_memory).max()?;
-    let free = nodes.iter().filter_map(|node| context.free_memory(node.member)).min()?;
-
+    let (used, free) = measure_shard_memory(context, node)?;
     let limit = used.saturating_add(free);
     (used as f64 <= limit as f64 * context.limits.memory_used_ratio && free > 0).then_some(limit)
 }
