@@ -97,6 +97,9 @@ pub(crate) struct Incidents {
     totals: ServiceTotals,
     #[serde(default)]
     outage_proof: OutageProof,
+    /// Keeps the steps that outlast P3 findings. It is never listed as an incident.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    advice: Option<Arc<Incident>>,
 }
 
 impl Incidents {
@@ -107,7 +110,7 @@ impl Incidents {
         let absence = self.find_absence(now, poll.interval);
         let elapsed = if absence.is_some() { Duration::ZERO } else { elapsed };
         let outage = self.outage_proof.add_poll(poll, elapsed);
-        let findings = list_urgent_findings(poll.check_results);
+        let findings = list_findings(poll.check_results, |result| Incident::is_caused_by(result.severity));
 
         // Peers flag a silent node after one and a half node timeouts at most.
         let max_silence = Duration::try_from_secs_f64(1.5 * poll.view.node_timeout()).unwrap_or_default();
@@ -136,6 +139,7 @@ impl Incidents {
             Arc::make_mut(incident).follow_ups.follow_servers(poll, started_at);
         }
 
+        self.follow_advice(poll);
         self.remove_old(now);
         self.all.iter().rev().filter(|incident| incident.is_recorded()).cloned().collect()
     }
@@ -161,7 +165,8 @@ impl Incidents {
     /// Lists the incidents with follow-up steps that still help, newest first. Incidents that were too short for a record are included,
     /// because a quick repair can leave steps to do, too.
     pub(crate) fn list_with_work(&self, now: MonotonicTime) -> Vec<Arc<Incident>> {
-        self.all.iter().rev().filter(|it| !it.follow_ups.list_helpful(now).is_empty()).cloned().collect()
+        let all = self.all.iter().rev().chain(&self.advice);
+        all.filter(|it| !it.follow_ups.list_helpful(now).is_empty()).cloned().collect()
     }
 
     /// Lists the primaries on which a step delays full syncs, or removes that delay. Only incidents that are not final count.
@@ -243,11 +248,28 @@ impl Incidents {
         self.samples.remove_old(poll.view.polled_at);
     }
 
-    /// Removes the incidents that have ended without a record, or long ago. Beyond [`MAX_ENDED`], the incidents without an alert go
-    /// first, and then those that did not affect clients.
+    /// Updates the steps that outlast P3 findings, and drops them when nothing is left to do.
+    fn follow_advice(&mut self, poll: &PollFacts<'_>) {
+        let findings = list_findings(poll.check_results, |result| {
+            result.check.steps.has_follow_ups_as_advice && !Incident::is_caused_by(result.severity)
+        });
+        if let Some(first) = findings.first() {
+            self.advice.get_or_insert_with(|| Arc::new(Incident::new(0, first, false, poll)));
+        }
+        let Some(advice) = self.advice.as_mut().map(Arc::make_mut) else { return };
+
+        advice.follow_ups.update(&findings, poll, advice.started_at);
+        if findings.is_empty() && !advice.follow_ups.may_have_setting_left(poll.view.polled_at) {
+            self.advice = None;
+        }
+    }
+
+    /// Removes the incidents that have ended long ago, or without a record and without a setting to change back. Beyond [`MAX_ENDED`], the
+    /// incidents without an alert go first, and then those that did not affect clients.
     fn remove_old(&mut self, now: MonotonicTime) {
         self.all.retain(|incident| {
             !incident.is_final
+                || incident.follow_ups.may_have_setting_left(now)
                 || (incident.is_recorded() && now.duration_since(incident.last_seen) <= MAX_AGE)
         });
 
@@ -267,9 +289,12 @@ impl Incidents {
     }
 }
 
-fn list_urgent_findings(check_results: &[CheckResult]) -> Vec<UrgentFinding<'_>> {
+fn list_findings(
+    check_results: &[CheckResult],
+    is_wanted: fn(&CheckResult) -> bool,
+) -> Vec<UrgentFinding<'_>> {
     let mut all = Vec::new();
-    for result in check_results.iter().filter(|result| Incident::is_caused_by(result.severity)) {
+    for result in check_results.iter().filter(|result| is_wanted(result)) {
         for (finding, since) in result.state.findings().iter().zip(&result.since) {
             all.push(UrgentFinding { result, finding, since: *since });
         }

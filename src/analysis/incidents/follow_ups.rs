@@ -74,6 +74,12 @@ impl FollowUps {
         steps.filter(|step| step.is_due && now < step.at.plus(TIME_ON_PAGE)).collect()
     }
 
+    /// Whether the status page shows a step that changes a setting back, or may show it when the settings have been read again.
+    pub(super) fn may_have_setting_left(&self, now: MonotonicTime) -> bool {
+        let mut settings = self.steps.iter().filter(|step| step.effect.kind == EffectKind::Setting);
+        settings.any(|step| is_followed(step, now) && now < step.at.plus(TIME_ON_PAGE))
+    }
+
     /// Lists the primaries on which a step delays full syncs, or has yet to remove that delay.
     pub(super) fn list_holders(&self) -> impl Iterator<Item = NodeId> {
         let steps = self.offered.iter().chain(self.steps.iter().filter(|step| !step.is_done));

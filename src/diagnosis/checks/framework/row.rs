@@ -140,11 +140,17 @@ pub struct StepRules {
     pub ends_split_brain: bool,
     /// Whether the steps restore the quorum for failovers. Such steps are shown even if they endanger the last copy of some keys.
     pub restores_votes: bool,
+    /// Whether the status page keeps the steps that outlast a finding even if the finding is a P3, which belongs to no incident.
+    pub has_follow_ups_as_advice: bool,
 }
 
 impl StepRules {
-    pub(in crate::checks) const DEFAULT: Self =
-        Self { shares_steps_of: None, ends_split_brain: false, restores_votes: false };
+    pub(in crate::checks) const DEFAULT: Self = Self {
+        shares_steps_of: None,
+        ends_split_brain: false,
+        restores_votes: false,
+        has_follow_ups_as_advice: false,
+    };
 }
 
 /// The data that a check needs, and how the check behaves if some of it is missing.

@@ -13,6 +13,7 @@ pub static CHECK: Check = check! {
     evaluate: |context| evaluate_with_limit(context, context.limits.fragmentation_elevated_ratio),
     causes.is_about_own_node: true,
     steps.shares_steps_of: Some("fragmentation_high"),
+    steps.has_follow_ups_as_advice: true,
     sources: &[Source::Info("mem_fragmentation_ratio"), Source::Info("mem_fragmentation_bytes")],
     alerting.min_clear_time: minutes(10),
     inputs.in_paste: Some((Reads::Info, Clearing::Always)),

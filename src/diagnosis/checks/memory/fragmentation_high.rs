@@ -24,6 +24,7 @@ pub static CHECK: Check = check! {
     summary: "High fragmentation: a node uses far more memory than its data needs.",
     evaluate: |context| evaluate_with_limit(context, context.limits.fragmentation_ratio),
     causes.is_about_own_node: true,
+    steps.has_follow_ups_as_advice: true,
     explains: &["fragmentation_elevated"],
     sources: &[Source::Info("mem_fragmentation_ratio"), Source::Info("mem_fragmentation_bytes")],
     alerting.min_clear_time: minutes(10),

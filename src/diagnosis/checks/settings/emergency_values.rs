@@ -118,7 +118,9 @@ mod tests {
 
     #[test]
     fn table_has_every_setting_that_a_runbook_changes_for_a_while() {
-        let calls = CHECKS.iter().flat_map(|check| check.runbook.split("#change-a-setting) `").skip(1));
+        // Active defragmentation is no emergency value: many clusters leave it on.
+        let checks = CHECKS.iter().filter(|check| !check.steps.has_follow_ups_as_advice);
+        let calls = checks.flat_map(|check| check.runbook.split("#change-a-setting) `").skip(1));
         let settings = Vec::from_iter(calls.filter_map(|call| call.split('`').next()));
 
         assert!(!settings.is_empty());

@@ -2,10 +2,13 @@
 
 use rce_cluster::commands::CommandId;
 use rce_cluster::model::finding::EvidenceValue;
+use rce_output::status::render_cluster_page;
 
 use crate::checks::check_groups::NODE_CHECKS;
+use crate::checks::incidents::to_status;
 use crate::checks::polls::{find_evidence, healthy, poll_once};
 use crate::checks::timeline::Timeline;
+use crate::common::html_page::Page;
 use crate::common::scenario::{CheckedPoll, commands};
 use crate::common::simulated_cluster::Cluster;
 
@@ -170,8 +173,9 @@ fn running_defragmentation_is_judged_by_its_last_minute() {
 
     let slow = defragment(running("2"), 300, 1000);
     assert_cause(&slow, "runs with 2 % of the CPU time, but is too slow", "Give");
-    let set = |value| format!("redis-cli -h 10.0.0.1 -p 6379 CONFIG SET active-defrag-cycle-min {value}");
-    assert_eq!(commands(&slow, CODE), [set(25), set(1)]);
+    let raise = "redis-cli -h 10.0.0.1 -p 6379 CONFIG SET active-defrag-cycle-min 25";
+    let set_back = "timeout 5 redis-cli -h 10.0.0.1 -p 6379 -e CONFIG SET active-defrag-cycle-min 1";
+    assert_eq!(commands(&slow, CODE), [raise, set_back]);
 }
 
 #[test]
@@ -192,7 +196,7 @@ fn saves_that_never_pause_are_the_cause_where_defragmentation_is_on() {
 #[test]
 fn elevated_fragmentation_has_the_steps_of_its_cause_except_a_restart() {
     let gaps = with_fragmentation("1.40", "110000000").info("m1", "allocator_frag_bytes", "100000000");
-    poll_once(&gaps).assert_steps("fragmentation_elevated", &["Turn on", "Turn active defragmentation off"]);
+    poll_once(&gaps).assert_steps("fragmentation_elevated", &["Turn on", "Set `activedefrag` to `no`"]);
     poll_once(&gaps.info("m1", "mem_allocator", "libc"))
         .assert_steps("fragmentation_elevated", &["Do nothing"]);
 }
@@ -205,4 +209,45 @@ fn free_pages_are_returned_to_the_host() {
         "fragmentation_high",
         &["Return the free memory pages", "Turn on the background thread"],
     );
+}
+
+/// The text of the section "Work that may remain" on the status page.
+fn read_remaining_work(checked: &CheckedPoll) -> Option<String> {
+    let page = Page::read(&render_cluster_page(&to_status(checked)));
+    Some(page.id("remaining")?.text.clone())
+}
+
+#[test]
+fn step_that_turns_defragmentation_off_stays_until_it_is_done() {
+    // A P2 whose alert has fired, a P2 that ends within its hold, and a P3.
+    for (ratio, polls) in [("2.50", 190), ("2.50", 6), ("1.40", 6)] {
+        let fragmented = with_gaps().info("m1", "mem_fragmentation_ratio", ratio);
+        let turn_on = |cluster: Cluster| cluster.setting("m1", "activedefrag", "yes");
+        let mut timeline = Timeline::new();
+        timeline.poll(&fragmented.clone().setting("m1", "activedefrag", "no"), polls);
+
+        let working = timeline.poll(&turn_on(fragmented).info("m1", "active_defrag_running", "12"), 6);
+        timeline.poll(&turn_on(healthy()), 2);
+        timeline.restart(10);
+        let finished = timeline.poll(&turn_on(healthy()), 80);
+        for checked in [working, finished] {
+            let work = read_remaining_work(&checked).unwrap_or_default();
+            assert!(work.contains("CONFIG SET activedefrag no"), "{ratio} {polls}: {work}");
+        }
+
+        let turned_off = timeline.poll(&healthy().setting("m1", "activedefrag", "no"), 2);
+        assert_eq!(read_remaining_work(&turned_off), None);
+        assert_eq!(turned_off.0.incidents.len(), usize::from(polls > 6));
+    }
+}
+
+#[test]
+fn fragmentation_that_ends_without_defragmentation_leaves_no_work() {
+    for ratio in ["2.50", "1.40"] {
+        let turn_off = |cluster: Cluster| cluster.setting("m1", "activedefrag", "no");
+        let mut timeline = Timeline::new();
+        timeline.poll(&turn_off(with_gaps()).info("m1", "mem_fragmentation_ratio", ratio), 6);
+
+        assert_eq!(read_remaining_work(&timeline.poll(&turn_off(healthy()), 2)), None);
+    }
 }
