@@ -13,8 +13,8 @@ pub(super) use claimants::{Claimants, is_on_losing_side};
 pub use client_delays::find_client_delays;
 pub(super) use dead_shards::{DeadShards, describe_dead_shards};
 pub(super) use failing_slots::{
-    confirmed_uncovered_slots, find_rate_before_fault, find_usual_requests, measure_impact,
-    slots_failing_with,
+    are_other_slots_refused, confirmed_uncovered_slots, find_rate_before_fault, find_usual_requests,
+    measure_impact, slots_failing_with,
 };
 pub(super) use refusing_primaries::{
     REJOIN_SECONDS, describe_refusing_primaries, join_refused_slots, lastingly_refusing_primaries,

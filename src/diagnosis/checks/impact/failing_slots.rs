@@ -1,6 +1,6 @@
 //! What a fault costs clients, by the requests before it and by those that fail now.
 
-use super::refusing_primaries::refused_slots;
+use super::refusing_primaries::{refused_slots, refusing_primaries};
 use crate::checks::framework::remembered::{healthy_rates, usual_requests};
 use crate::checks::prelude::*;
 use rce_cluster::model::impact::{CommandShare, Effect, Impact};
@@ -50,11 +50,19 @@ pub(in crate::checks) fn confirmed_uncovered_slots(context: &Context<'_>) -> [(&
 /// The slots whose commands fail because these slots are uncovered. With `cluster-require-full-coverage`, the default,
 /// the nodes then refuse all commands.
 pub(in crate::checks) fn slots_failing_with(context: &Context<'_>, uncovered: &SlotSet) -> SlotSet {
-    uncovered.union(context.cache.refused_slots.get_or_init(|| {
-        let is_relaxed =
-            context.replying_nodes().any(|node| node.setting("cluster-require-full-coverage") == Some("no"));
-        if is_relaxed { SlotSet::new() } else { refused_slots(context) }
-    }))
+    let find_refused = || if is_coverage_relaxed(context) { SlotSet::new() } else { refused_slots(context) };
+    uncovered.union(context.cache.refused_slots.get_or_init(find_refused))
+}
+
+/// Whether primaries refuse commands on other slots because these slots are uncovered. With `cluster-allow-reads-when-down`, they refuse
+/// only writes.
+pub(in crate::checks) fn are_other_slots_refused(context: &Context<'_>, uncovered: &SlotSet) -> bool {
+    refusing_primaries(context).any(|primary| !primary.slots.is_subset(uncovered))
+        && !is_coverage_relaxed(context)
+}
+
+fn is_coverage_relaxed(context: &Context<'_>) -> bool {
+    context.replying_nodes().any(|node| node.setting("cluster-require-full-coverage") == Some("no"))
 }
 
 /// What applications sent to a node before a fault, unless that was never seen or is too long ago.

@@ -8,7 +8,7 @@ pub(in crate::checks) const REJOIN_SECONDS: f64 = 7.0;
 
 /// Lists the primaries with slots that report `cluster_state:fail` now. Primaries flagged FAIL are left out, because a replica serves
 /// their slots or the slots count as uncovered.
-fn refusing_primaries<'a>(context: &Context<'a>) -> impl Iterator<Item = &'a Member> {
+pub(super) fn refusing_primaries<'a>(context: &Context<'a>) -> impl Iterator<Item = &'a Member> {
     context.view.owners().filter(|member| !member.is_failed && context.view.find_signs(member).is_refusing)
 }
 

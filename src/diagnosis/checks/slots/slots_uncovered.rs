@@ -17,7 +17,9 @@ mod unassigned;
 
 use crate::checks::connections::{connections_refused, find_refusal};
 use crate::checks::failover::group_candidates;
-use crate::checks::impact::{confirmed_uncovered_slots, measure_impact, slots_failing_with};
+use crate::checks::impact::{
+    are_other_slots_refused, confirmed_uncovered_slots, measure_impact, slots_failing_with,
+};
 use crate::checks::membership::{has_dissolved, has_never_had_slots, is_being_created};
 use crate::checks::node_states::{
     Restarts, describe_last_work, describe_missing_flags, list_recent_restarts,
@@ -80,6 +82,9 @@ fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {
 
 /// The clause for a finding if the nodes refuse all commands, and not only those on the uncovered slots.
 const ALL_REFUSED: &str = "100 % of commands fail because of cluster-require-full-coverage";
+
+/// The sentence for a finding if the other primaries still serve reads, because of `cluster-allow-reads-when-down`.
+const WRITES_REFUSED: &str = "Other shards refuse writes because of cluster-require-full-coverage";
 
 /// Is added to the magnitude of a finding, which is its share of the slots, if the shard has no live node. Such a shard then counts as
 /// clearly worse than any shard with a live node.
@@ -194,11 +199,12 @@ fn start_finding(
     let mut details = format!("{} {}: {why}.", choose_form(count, "Slot", "Slots"), slots.abbreviate());
     if is_all_refused(context, slots) {
         details += &format!(" {ALL_REFUSED}.");
+    } else if are_only_writes_refused(context, slots) {
+        details += &format!(" {WRITES_REFUSED}.");
     }
 
     let finding = Finding::new(subject, headline).with_details(details).with_magnitude(share);
-    let are_other_slots_refused = !failing.difference(slots).is_empty();
-    full_coverage::add_roles(context, finding, owner, are_other_slots_refused)
+    full_coverage::add_roles(context, finding, owner, are_other_slots_refused(context, slots))
         .with_impact(measure_impact(context, Effect::CommandsFail, &failing))
         .with_evidence("reason", reason)
         .with_evidence("slots", slots.clone())
@@ -221,6 +227,8 @@ fn build_finding(context: &Context<'_>, reason: &'static str, slots: &SlotSet, o
 
     let effect = if is_all_refused(context, slots) {
         ALL_REFUSED.to_owned()
+    } else if are_only_writes_refused(context, slots) {
+        format!("Commands on their keys fail. {WRITES_REFUSED}")
     } else if let Some(commands) = finding.impact.and_then(|impact| impact.commands_to_show()) {
         // The present share is that of the whole cluster, which also has the failures on other slots.
         format!("The failing slots had {} of the commands before the fault", format_percent(commands.ratio))
@@ -272,6 +280,10 @@ fn find_failed_starts<'a>(context: &Context<'a>, owner: &Member) -> Option<Resta
 fn is_all_refused(context: &Context<'_>, uncovered: &SlotSet) -> bool {
     let covered = &context.view.coverage.covered;
     !covered.is_empty() && covered.difference(&slots_failing_with(context, uncovered)).is_empty()
+}
+
+fn are_only_writes_refused(context: &Context<'_>, uncovered: &SlotSet) -> bool {
+    are_other_slots_refused(context, uncovered) && slots_failing_with(context, uncovered) == *uncovered
 }
 
 /// Why an owner does not serve its slots: the words that follow its name, and a sentence with the circumstances.
