@@ -69,6 +69,7 @@ static PROCEDURES: &[Procedure] = &[
     Procedure { name: ALLOW_SYNCS, assign_roles: settings::allow_syncs },
     Procedure { name: CHANGE_SETTING, assign_roles: settings::change_setting },
     Procedure { name: REPAIR_DISK, assign_roles: returns::repair_disk },
+    Procedure { name: "look-for-a-refused-fork", assign_roles: |call| call.name_nodes(role::FORKING) },
     Procedure { name: "resume-a-primary", assign_roles: promotions::resume_primary },
     Procedure { name: CHOOSE_COPY, assign_roles: rivals::choose_copy },
     Procedure { name: "start-a-primary", assign_roles: returns::start_primary },

@@ -10,7 +10,7 @@ pub(super) mod orphaned_keys;
 pub(super) mod persistence_failing;
 
 pub(super) use former_owner::slots_to_give_back;
-pub(super) use last_copies::disks::find_replicas_that_cannot_save;
+pub(super) use last_copies::disks::with_failed_saves;
 pub(super) use last_copies::hidden_winners::list_losers;
 pub(super) use last_copies::recovery::{
     Recovery, choose_recovery, find_failed_winner, is_started_later, list_outdated_replicas,

@@ -19,3 +19,4 @@ mod possible_owners;
 mod procedures;
 mod random_shards;
 mod replacements;
+mod usual_causes;

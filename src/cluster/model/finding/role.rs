@@ -38,6 +38,9 @@ pub const FAILING: &str = "FAILING";
 /// primary.
 pub const FILE_AGES: &str = "FILE_AGES";
 
+/// The role of nodes whose fork for a save, a rewrite or a full sync may have been refused.
+pub const FORKING: &str = "FORKING";
+
 /// The role of nodes that the steps treat as permanently lost.
 pub const GONE: &str = "GONE";
 

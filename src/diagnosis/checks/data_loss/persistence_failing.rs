@@ -10,7 +10,7 @@
 
 mod long_save;
 
-use super::last_copies::disks::find_replicas_that_cannot_save;
+use super::last_copies::disks::with_failed_saves;
 use crate::checks::framework::remembered::{failed_save, observed_seconds};
 use crate::checks::prelude::*;
 use long_save::LongSave;
@@ -113,9 +113,9 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         .with_optional_evidence("last_save", saved.map(|saved| EvidenceValue::Time(saved.as_seconds())))
         .with_optional_evidence("changes_since", node.unsigned("rdb_changes_since_last_save").map(Count))
         .with_evidence("aof", aof)
-        .with_nodes(role::FAILING, find_replicas_that_cannot_save(context, node.member))
         .with_nodes("SAVING", needs_save.then_some(node.member))
         .with_nodes("REWRITING", needs_rewrite.then_some(node.member));
+    let finding = with_failed_saves(context, finding, node.member);
 
     match long_save {
         Some(save) => with_long_save(finding, node, &save, failed.is_empty()).into(),

@@ -231,7 +231,7 @@ fn describe_cause(short: Option<u64>, failing: Option<&Member>, is_cut_off: bool
             " That is probably because a link breaks for longer than the backlog lasts.".to_owned()
         }
         (None, Some(replica)) => format!(
-            " That is because {replica} completes none of them: it cannot store the data, its link breaks, or the child process of its primary is killed."
+            " That is because {replica} completes none of them. The logs show why, such as a refused or killed fork of the primary, or a full disk."
         ),
         (None, None) => String::new(),
     }

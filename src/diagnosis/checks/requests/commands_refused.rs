@@ -19,7 +19,7 @@ mod scope;
 
 use super::failure_causes::{evaluate_requests, find_uncounted_errors};
 use super::refusal_rates::{list_paged_refusals, rate_of_refusals};
-use crate::checks::data_loss::find_replicas_that_cannot_save;
+use crate::checks::data_loss::with_failed_saves;
 use crate::checks::migrations::explain_by_import;
 use crate::checks::prelude::*;
 use rce_cluster::model::cluster_view::find_hidden_owners;
@@ -133,15 +133,18 @@ fn evaluate_node<'a>(context: &Context<'a>, node: Node<'a>) -> CheckState {
         .with_magnitude(refused.iter().map(|(_, rate, _)| rate).sum())
         .in_situation(situation)
         .with_nodes(role::NODE, [node.member])
-        .with_nodes(role::FAILING, find_replicas_that_cannot_save(context, node.member))
         .with_nodes("STOPPING", stops_writes.then_some(node.member))
         .with_word("MIN_REPLICAS", node.snapshot.required_replicas().unwrap_or(1))
         .with_map("refused", rates);
+    let finding = with_failed_saves(context, finding, node.member);
 
     match refused[..] {
         [("CLUSTERDOWN", ..), ..] if !find_hidden_owners(context.view, node.member).is_empty() => {
             explain_by_import(context, &[node.member], &node.member.find_slots_without_live_owner(), finding)
                 .into()
+        }
+        [("MISCONF", ..), ..] => {
+            finding.with_details("It refuses writes, because it cannot save its data.").into()
         }
         [("NOREPLICAS", ..), ..] => with_lower_requirement(context, node, finding).into(),
         _ => finding.into(),

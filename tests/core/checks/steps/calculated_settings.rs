@@ -254,8 +254,10 @@ fn rejected_login_of_a_replica_is_repaired_by_its_password() {
 #[test]
 fn primary_that_cannot_save_is_not_made_a_replica() {
     let failed = healthy().info("m1", "rdb_last_bgsave_status", "err");
-    analyze(&failed)
-        .assert_steps("persistence_failing", &["Give the data directory", "Save `10.0.0.1:6379`"]);
+    analyze(&failed).assert_steps(
+        "persistence_failing",
+        &["Read the end of the log", "Give the data directory", "Save `10.0.0.1:6379`"],
+    );
 }
 
 #[test]

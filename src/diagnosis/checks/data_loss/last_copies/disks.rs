@@ -4,12 +4,24 @@ use crate::checks::framework::remembered::{last_keys, was_failing_to_save};
 use crate::checks::prelude::*;
 use rce_cluster::shard::{Presence, find_root};
 
-/// The replicas of a primary that cannot save. Such a replica crashes at the next write that it receives.
-pub(in crate::checks) fn find_replicas_that_cannot_save<'a>(
-    context: &Context<'a>,
-    primary: &Member,
-) -> Vec<&'a Member> {
-    context.view.followers(primary.id).filter(|replica| replica.has_failed_to_save()).collect()
+/// Gives the role [`role::FAILING`] to the replicas of `node` that cannot save, which crash at the next write that they receive. Among these
+/// replicas and `node`, those whose child process has failed get [`role::FORKING`].
+pub(in crate::checks) fn with_failed_saves(
+    context: &Context<'_>,
+    finding: Finding,
+    node: &Member,
+) -> Finding {
+    let replicas =
+        context.view.followers(node.id).filter(|replica| replica.has_failed_to_save()).collect_vec();
+    let forking = std::iter::once(node).chain(replicas.iter().copied()).filter(|it| has_failed_child(it));
+    finding.with_nodes(role::FORKING, forking).with_nodes(role::FAILING, replicas)
+}
+
+fn has_failed_child(node: &Member) -> bool {
+    let Some(info) = node.info() else { return false };
+    ["rdb_last_bgsave_status", "aof_last_bgrewrite_status"]
+        .iter()
+        .any(|field| info.text(field) == Some("err"))
 }
 
 pub(super) fn has_failed_to_save(context: &Context<'_>, node: &Member) -> bool {
