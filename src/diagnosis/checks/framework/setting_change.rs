@@ -116,7 +116,14 @@ pub(in crate::checks) fn lower_cache_limit<'a>(
     }
 
     let (used, free) = measure_shard_memory(context, node)?;
-    let limit = used.saturating_add(free);
+    // An almost empty cache on a shared host keeps half of an equal share. At its present size, its buffers alone would make it refuse writes.
+    let hosts = context.hosts();
+    let measure_share = |node: &Node<'_>| {
+        hosts.host_memory(node.member)?.1.checked_div(hosts.nodes_of_machine(node.member).len() as u64)
+    };
+    let least = nodes.iter().filter_map(measure_share).min()? / 2;
+
+    let limit = used.saturating_add(free).max(least);
     nodes.retain(|node| node.maxmemory().is_none_or(|own| own as f64 * (1.0 - MIN_CHANGE) > limit as f64));
     Some(change_on_all(&nodes, "maxmemory", limit))
 }

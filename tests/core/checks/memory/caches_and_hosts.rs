@@ -91,6 +91,19 @@ fn full_cache_on_a_full_host_gets_no_command_that_evicts_keys() {
 }
 
 #[test]
+fn empty_cache_on_a_full_shared_host_keeps_room_to_work() {
+    let mut caches = with_memory("allkeys-lru", "10000000000", "2000000", "10000000");
+    for name in ["m1", "r1"] {
+        caches = caches.info(name, "used_memory", "4200000000").info(name, "used_memory_rss", "4300000000");
+    }
+
+    let commands = analyze(&at_one_address(caches, "10.1.0.1")).shown_commands("memory_exhaustion");
+
+    let small = commands.iter().filter(|line| line.ends_with("CONFIG SET maxmemory 833333333"));
+    assert_eq!(small.count(), 4, "{commands:#?}");
+}
+
+#[test]
 fn limit_as_large_as_the_container_is_risky_before_the_cache_is_warm() {
     let poll = |limit| {
         let mut analyzer = Analyzer::new();

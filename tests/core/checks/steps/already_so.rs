@@ -34,7 +34,8 @@ fn fragmented() -> Cluster {
 #[test]
 fn defragmentation_is_turned_on_and_off_only_where_it_is_off() {
     const CODE: &str = "fragmentation_high";
-    let on_and_off = ["10.0.0.1 activedefrag yes", "10.0.0.1 activedefrag no"];
+    let on_and_off =
+        ["10.0.0.1 activedefrag yes", "timeout 5 10.0.0.1 -p 6379 -e CONFIG SET activedefrag no"];
     assert_eq!(list_changes(&analyze(&fragmented()), CODE), on_and_off);
 
     let running = analyze(&fragmented().info("m1", "active_defrag_running", "5"));

@@ -205,7 +205,7 @@ fn replica_that_never_loads_the_data_is_repaired_on_its_host() {
         let checked = with_full_syncs(bytes, cannot_write);
 
         let texts: Vec<String> = steps(&checked, "resync_loop").into_iter().map(|step| step.text).collect();
-        assert!(texts[0].contains("log of `10.0.0.4:6379`"), "{texts:#?}");
+        assert!(texts[1].contains("log of `10.0.0.4:6379`"), "{texts:#?}");
         assert!(texts[2].contains("free space"), "{texts:#?}");
     }
 

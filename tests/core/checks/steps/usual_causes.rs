@@ -10,7 +10,7 @@ fn assert_begins_with_the_fork(checked: &CheckedPoll, code: &str) {
     let steps = checked.shown_steps(code);
 
     assert!(steps[0].starts_with("Read the end of the log of `10.0.0.1:6379`"), "{steps:#?}");
-    assert_eq!(checked.shown_commands(code)[0], "timeout 5 sysctl -w vm.overcommit_memory=1");
+    assert_eq!(checked.shown_commands(code)[0], "sysctl -w vm.overcommit_memory=1");
 }
 
 #[test]
