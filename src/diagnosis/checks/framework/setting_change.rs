@@ -105,8 +105,8 @@ pub(in crate::checks) fn lower_cache_limit<'a>(
     node: Node<'_>,
 ) -> Option<Vec<SettingChange<'a>>> {
     const MIN_EVICTABLE_SHARE: f64 = 0.5;
-    /// A limit stays if it would fall by less than this share, because the used memory of a full cache varies by that much.
-    const MIN_CHANGE: f64 = 0.01;
+    /// The room above the memory in use, as a divisor: 50 means 2 %. The command itself then evicts no key.
+    const RESERVE: u64 = 50;
 
     let mut nodes = context.nodes_of_shard(node.member);
     let primary = nodes.iter().find(|node| node.member.is_primary())?;
@@ -123,8 +123,8 @@ pub(in crate::checks) fn lower_cache_limit<'a>(
     };
     let least = nodes.iter().filter_map(measure_share).min()? / 2;
 
-    let limit = used.saturating_add(free).max(least);
-    nodes.retain(|node| node.maxmemory().is_none_or(|own| own as f64 * (1.0 - MIN_CHANGE) > limit as f64));
+    let limit = used.saturating_add(free.max(used / RESERVE)).max(least);
+    nodes.retain(|node| node.maxmemory().is_none_or(|own| own > limit));
     Some(change_on_all(&nodes, "maxmemory", limit))
 }
 

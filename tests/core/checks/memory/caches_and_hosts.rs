@@ -64,12 +64,12 @@ fn cache_whose_limit_equals_its_host_gets_a_lower_limit() {
         assert_eq!(checked.finding("memory_exhaustion").situation, "cache_limit_too_high");
         for code in ["memory_exhaustion", "config_risky"] {
             let commands = checked.shown_commands(code);
-            let changes = commands.iter().filter(|line| line.ends_with("CONFIG SET maxmemory 7900000000"));
+            let changes = commands.iter().filter(|line| line.ends_with("CONFIG SET maxmemory 8058000000"));
             assert_eq!(changes.count(), 2, "the primary and its replica: {commands:#?}");
         }
     }
 
-    let lowered = analyze(&with_memory("allkeys-lru", "7900000000", "7900000000", "8800000000"));
+    let lowered = analyze(&with_memory("allkeys-lru", "8058000000", "7900000000", "8800000000"));
     assert!(lowered.is_clear("memory_exhaustion") && lowered.is_clear_so_far("config_risky"));
 
     // These would refuse writes at a lower limit, or evict their few sessions.
