@@ -28,15 +28,23 @@ const SHORT_WINDOW: Window = Window { seconds: 8.0, spacing: 4.0 };
 /// An estimate from plain INFO may be too low by this many requests per second. A smaller difference does not count as a fall.
 const ESTIMATE_ERROR: f64 = 2.0;
 
+/// What a node had counted before it changed its role.
+#[derive(Clone, Debug)]
+struct BeforeHandover {
+    readings: Readings<RequestReading>,
+    /// The successful requests per second; `None` if the node has missed the poll before the change. Its successful requests in that time
+    /// are not counted, because they cannot be told from replicated writes.
+    successful: Option<f64>,
+}
+
 #[derive(Clone, Debug, Default)]
 pub(super) struct Counters {
     /// The readings with counts by command, if the node reports such counts.
     readings: Readings<RequestReading>,
     /// The total of successful requests up to the last entry of `readings`.
     counted: f64,
-    /// The readings from before the node changed its role, and its successful requests per second at that time. They are kept until INFO
-    /// commandstats is read again, so that the requests during the change can be counted.
-    before_handover: Option<(Readings<RequestReading>, f64)>,
+    /// Kept from a change of the role until INFO commandstats is read again, so that the requests during the change can be counted.
+    before_handover: Option<BeforeHandover>,
     has_missed_poll: bool,
     /// The counters of INFO alone, which every reply has.
     processed: Readings<Processed>,
@@ -60,7 +68,7 @@ impl Counters {
         limits: &Limits,
     ) {
         self.drop_outdated_readings(snapshot, reading);
-        self.count_since_handover(snapshot, reading, baseline);
+        self.count_since_handover(snapshot, reading, baseline, limits);
 
         let total = self.requests.successful_total;
         let last_reply = std::mem::replace(&mut self.replied_at, snapshot.queried_at);
@@ -135,9 +143,10 @@ impl Counters {
             .is_some_and(|last| last.processed.is_primary != reading.processed.is_primary);
         if continuity != Continuity::Continued {
             self.before_handover = None;
-        } else if has_other_role && !self.has_missed_poll {
+        } else if has_other_role {
             let rate = self.requests.recent.as_ref().map_or(0.0, |rates| rates.successful);
-            self.before_handover = Some((self.readings.clone(), rate));
+            let successful = (!self.has_missed_poll).then_some(rate);
+            self.before_handover = Some(BeforeHandover { readings: self.readings.clone(), successful });
         }
 
         if self.readings.last().is_none_or(|last| !reading.is_comparable(last)) {
@@ -150,31 +159,36 @@ impl Counters {
             return;
         }
 
-        if self.before_handover.is_none() {
+        if self.before_handover.as_ref().is_none_or(|before| before.successful.is_none()) {
             self.counted = self.requests.successful_total;
         }
     }
 
     /// Counts the requests across a change of the role, as if the node had kept its role. Both nodes run each write of their shard,
-    /// so the former primary counts all writes of that time, and each node counts its own reads.
+    /// so the former primary counts all writes of that time, and each node counts its own reads and errors.
     fn count_since_handover(
         &mut self,
         snapshot: &NodeSnapshot,
         reading: &RequestReading,
         baseline: &Baseline,
+        limits: &Limits,
     ) {
-        let Some((readings, rate)) = &self.before_handover else { return };
-        let Some((span, last)) = readings.since_last(snapshot.queried_at) else { return };
+        let Some(before) = &self.before_handover else { return };
+        let Some((span, last)) = before.readings.since_last(snapshot.queried_at) else { return };
         let mut now = reading.clone();
         now.processed.is_primary = last.processed.is_primary;
 
         let mut estimate = 0.0;
         if now.has_commands() && snapshot.command_stats_at != Some(snapshot.queried_at) {
+            let Some(rate) = before.successful else { return };
             let most = if now.processed.is_primary { rate * span.seconds } else { f64::INFINITY };
             estimate = now.processed.estimate_requests_since(last.processed, span).min(most).floor();
         } else {
-            let rates = measure_requests(&now.measure_growth_since(last, span, &[]), &baseline.commands);
-            self.counted += (rates.successful * span.seconds).round().max(0.0);
+            let rates = measure_between(last, &now, span, baseline, limits);
+            if before.successful.is_some() {
+                self.counted += (rates.successful * span.seconds).round().max(0.0);
+            }
+            self.add_failures_to_totals(&rates);
             self.before_handover = None;
         }
 
@@ -206,13 +220,7 @@ impl Counters {
             return;
         };
 
-        let measure_since = |earlier, span: Span| {
-            let mut growth = reading.measure_growth_since(earlier, span, &limits.ignored_error_codes);
-            remove_ignored_errors(&mut growth, &limits.ignored_error_commands);
-            remove_lookups_of_copies(&mut growth);
-            measure_requests(&growth, &baseline.commands)
-        };
-
+        let measure_since = |earlier, span| measure_between(earlier, reading, span, baseline, limits);
         let latest = measure_since(&last, step);
         self.counted += (latest.successful * latest.seconds).round();
         self.requests.successful_total = self.requests.successful_total.max(self.counted);
@@ -223,16 +231,21 @@ impl Counters {
         self.requests.latest = Some(Arc::new(RequestRates { commands: Vec::new(), ..latest }));
     }
 
-    /// Stores the judged `errors`, and adds the failures of the latest measurement to the totals. While applications are locked out, each
-    /// wrong login counts as one failed request.
+    /// Stores the judged `errors`, and adds the failures of the latest measurement to the totals.
     pub(super) fn count_failures(&mut self, errors: Option<RequestErrors>) {
         self.requests.errors = errors;
-        let Some(latest) = self.requests.latest.clone() else { return };
-        for (code, rate) in latest.errors.iter().copied().chain([(WRONGPASS, latest.wrong_logins)]) {
-            self.requests.count_errors(code, rate * latest.seconds);
+        if let Some(latest) = self.requests.latest.clone() {
+            self.add_failures_to_totals(&latest);
         }
-        let failed = latest.failed() + self.requests.count_failed_logins(&latest);
-        self.requests.failed_total += (failed * latest.seconds).round();
+    }
+
+    /// Adds the failures of a measurement to the totals. While applications are locked out, each wrong login counts as one failed request.
+    fn add_failures_to_totals(&mut self, rates: &RequestRates) {
+        for (code, rate) in rates.errors.iter().copied().chain([(WRONGPASS, rates.wrong_logins)]) {
+            self.requests.count_errors(code, rate * rates.seconds);
+        }
+        let failed = rates.failed() + self.requests.count_failed_logins(rates);
+        self.requests.failed_total += (failed * rates.seconds).round();
     }
 
     /// Adds the redirects of this poll to the totals, if they are failures.
@@ -243,4 +256,18 @@ impl Counters {
         self.requests.count_errors(code, rate * seconds);
         self.requests.failed_total += (rate * seconds).round();
     }
+}
+
+/// Measures the requests between two readings, without the errors that the configuration ignores.
+fn measure_between(
+    earlier: &RequestReading,
+    later: &RequestReading,
+    span: Span,
+    baseline: &Baseline,
+    limits: &Limits,
+) -> RequestRates {
+    let mut growth = later.measure_growth_since(earlier, span, &limits.ignored_error_codes);
+    remove_ignored_errors(&mut growth, &limits.ignored_error_commands);
+    remove_lookups_of_copies(&mut growth);
+    measure_requests(&growth, &baseline.commands)
 }

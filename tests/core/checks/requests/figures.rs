@@ -83,6 +83,31 @@ fn errors_of_the_cluster_keep_those_of_a_node_that_has_left() {
 }
 
 #[test]
+fn errors_around_a_change_of_roles_count_once_unless_they_are_ignored() {
+    let errors = usual_and(&[Failed("get", "WRONGTYPE", 2.0), Failed("xreadgroup", "NOGROUP", 1.0)]);
+
+    for misses_a_poll in [false, true] {
+        let mut traffic = Traffic::with_past(&[]);
+        traffic.timeline.analyzer.setup.limits.ignored_error_codes = vec!["NOGROUP".to_owned()];
+        traffic.poll(&USUAL, 2);
+        traffic.poll(&errors, 1);
+        let before = traffic.cluster.clone();
+        if misses_a_poll {
+            traffic.cluster = before.clone().hide("m1");
+            traffic.poll(&USUAL, 1);
+        }
+
+        traffic.cluster = before.promote("r1");
+        traffic.count_on("r1", &errors);
+        traffic.poll(&errors, 1);
+        let all = samples(&Arc::new(traffic.poll(&[], 2).0));
+
+        assert_eq!(all.value("rediscluster_request_errors_total", &[("error", "WRONGTYPE")]), 30.0);
+        assert_eq!(all.sum("rediscluster_node_requests_failed_total", &[]), 30.0);
+    }
+}
+
+#[test]
 fn writes_of_the_primary_are_no_requests_to_its_replica() {
     let mut traffic = Traffic::after(&[], 1);
     traffic.node = "r1";
