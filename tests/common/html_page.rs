@@ -100,7 +100,7 @@ const ATTRIBUTES: [&str; 27] = [
 ];
 
 /// Attributes that only some elements have.
-const MORE: [&str; 6] = ["type", "viewbox", "width", "start", "x", "y"];
+const MORE: [&str; 7] = ["open", "type", "viewbox", "width", "start", "x", "y"];
 
 /// An element of a page.
 #[derive(Debug)]

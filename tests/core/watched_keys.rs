@@ -1,5 +1,6 @@
 //! The reads of watched keys, with simulated keys on a simulated cluster.
 
 mod groups;
+mod not_reading;
 mod reads;
 mod simulated_keys;

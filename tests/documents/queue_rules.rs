@@ -22,6 +22,7 @@ fn example_rules_fire_for_growth_overdue_jobs_and_a_stuck_group_and_for_no_healt
 
     let age = "stream_group_oldest_pending_age_seconds";
     let lag = "stream_group_lag_entries";
+    let not_reading = "stream_group_not_reading_seconds";
     let overdue = "schedule_long_overdue_jobs";
     let series = [
         ("key_length", "redis_cluster='grows',instance='a',key='bull:{mail}:wait'", "1000+100x60"),
@@ -35,6 +36,10 @@ fn example_rules_fire_for_growth_overdue_jobs_and_a_stuck_group_and_for_no_healt
         (age, "redis_cluster='works',key='orders',group='shipping'", "5+0x60"),
         (age, "redis_cluster='backlog',key='orders',group='shipping'", "0+60x60"),
         (lag, "redis_cluster='backlog',key='orders',group='shipping'", "90000-1000x60"),
+        (not_reading, "redis_cluster='dead',key='orders',group='shipping'", "0x54 60+60x5"),
+        (not_reading, "redis_cluster='idle',key='orders',group='shipping'", "0x60"),
+        (not_reading, "redis_cluster='slow',key='orders',group='shipping'", "0x45 0+60x4 0+60x4 0+60x4"),
+        (lag, "redis_cluster='slow',key='orders',group='shipping'", "0+500x60"),
         (overdue, "redis_cluster='stopped',key='delayed'", "0+60x60"),
         (overdue, "redis_cluster='restarted',key='delayed'", "0x45 30 90 0x12"),
         ("schedule_overdue_jobs", "redis_cluster='busy',key='delayed'", "40+0x60"),
@@ -46,6 +51,7 @@ fn example_rules_fire_for_growth_overdue_jobs_and_a_stuck_group_and_for_no_healt
     let firing = [
         "{alertname='QueueGrows',redis_cluster='grows'}",
         "{alertname='ConsumerGroupStuck',redis_cluster='stuck'}",
+        "{alertname='ConsumerGroupNotReading',redis_cluster='dead'}",
         "{alertname='JobsOverdue',redis_cluster='stopped'}",
     ];
     let wanted = json!({

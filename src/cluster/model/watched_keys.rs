@@ -178,6 +178,9 @@ pub struct ConsumerGroup {
     /// Whether the group's lag has been at least the length of the stream for two or more polls in a row, so that trimming may remove
     /// entries unread. Always `false` if the replies show how many entries were removed unread.
     pub is_at_oldest_entry: bool,
+    /// Seconds for which the polls have shown unread entries and no read; 0 without unread entries, and `None` if it is unknown whether
+    /// the group has any.
+    pub not_reading_seconds: Option<f64>,
 }
 
 impl ConsumerGroup {

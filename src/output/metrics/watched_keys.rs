@@ -33,6 +33,13 @@ pub(super) static METRICS: &[Metric] = &[
             emit_groups(result, |group| group.lag.map(SampleValue::from), emit);
         }),
     ),
+    Metric::gauge(
+        "stream_group_not_reading_seconds",
+        "Time for which the group has had unread entries and has read none; absent if it is unknown whether it has any (XINFO GROUPS, XLEN)",
+        ClusterBy(&["key", "group"], |result, emit| {
+            emit_groups(result, |group| group.not_reading_seconds.map(SampleValue::from), emit);
+        }),
+    ),
     Metric::counter(
         "stream_group_removed_unread_entries_total",
         "Entries that were removed before the group read them, at least; only on Redis 7.0 and Valkey (XINFO GROUPS lag, XLEN)",

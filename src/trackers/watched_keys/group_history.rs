@@ -1,4 +1,4 @@
-//! Derives from the lag of one consumer group how many entries were removed before the group read them.
+//! Derives from the lag of one consumer group how many entries were removed before the group read them, and since when it does not read.
 //!
 //! Redis 7.0 and Valkey report as lag all entries that were added and not read. Example: with a lag of 4000 and a length of 1000, 3000 were
 //! removed unread. Valkey drops them from the lag when the group reads on, and Redis 7.0 keeps them in it for ever. Later versions of Redis
@@ -39,6 +39,10 @@ pub(super) struct GroupHistory {
     removed: Option<u64>,
     removed_at: Option<MonotonicTime>,
     at_oldest_entry_since: Option<MonotonicTime>,
+    /// The least length of the stream since the group last read an entry.
+    min_length_since_read: Option<u64>,
+    /// The first poll that showed unread entries since the group last read an entry.
+    unread_since: Option<MonotonicTime>,
 }
 
 /// The counters of a group in one reply.
@@ -68,6 +72,31 @@ impl GroupHistory {
         group.removed_unread = self.removed;
         group.removed_at = self.removed_at;
         group.is_at_oldest_entry = self.follow_oldest_entry(group, stream, has_moved);
+        group.not_reading_seconds = self.follow_reads(group, stream, has_moved);
+    }
+
+    /// Returns the seconds for which the group has had unread entries and has read none; `None` if it is unknown whether it has any. The
+    /// number of consumers cannot show a dead worker, because a server keeps listing it.
+    fn follow_reads(&mut self, group: &ConsumerGroup, stream: &StreamState, has_moved: bool) -> Option<f64> {
+        if has_moved {
+            self.min_length_since_read = None;
+            self.unread_since = None;
+        }
+        self.min_length_since_read = self.min_length_since_read.into_iter().chain(stream.length).min();
+
+        if group.lag == Some(0) || stream.length == Some(0) {
+            self.unread_since = None;
+            return Some(0.0);
+        }
+
+        // Where the server does not know the lag, a stream that has grown since the last read proves that entries are unread.
+        if group.lag.is_none() && stream.length? <= self.min_length_since_read? {
+            self.unread_since = None;
+            return None;
+        }
+
+        let since = *self.unread_since.get_or_insert(stream.polled_at);
+        Some(stream.polled_at.seconds_since(since))
     }
 
     fn count_removed_entries(&mut self, group: &ConsumerGroup, stream: &StreamState, has_moved: bool) {

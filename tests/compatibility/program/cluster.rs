@@ -98,6 +98,7 @@ fn build_watched_stream() -> WatchedKey {
         lag: Some(3),
         oldest_pending_age: Some(4.0),
         removed_unread: Some(0),
+        not_reading_seconds: Some(0.0),
         ..ConsumerGroup::default()
     };
     let groups = StreamGroups::Listed { count: 1, exported: vec![group] };

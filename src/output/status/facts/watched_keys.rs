@@ -14,6 +14,9 @@ const MAX_GROUPS: usize = 5;
 /// The age of a pending entry, in seconds, from which its group counts as stuck. The example alert rule in the manual has the same limit.
 const STUCK_SECONDS: f64 = 600.0;
 
+/// Seconds with unread entries and without a read, from which a group needs attention. The manual has an example rule with the same limit.
+const NOT_READING_SECONDS: f64 = 300.0;
+
 /// The state of a key or of a consumer group, in the order in which they are shown.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum QueueState {
@@ -140,26 +143,51 @@ fn describe_groups(groups: &[ConsumerGroup], count: usize, now: MonotonicTime) -
 
     let shown = sorted.iter().take(MAX_GROUPS);
     let mut lines =
-        Vec::from_iter(shown.map(|group| KeyFact::new(judge_group(group, now), describe_group(group))));
+        Vec::from_iter(shown.map(|group| KeyFact::new(judge_group(group, now), describe_group(group, now))));
     let further = count.saturating_sub(lines.len());
     if further > 0 {
         let state = sorted.get(MAX_GROUPS).map_or(QueueState::Unknown, |worst| judge_group(worst, now));
-        lines.push(KeyFact::new(state, format!("and {}", format_count(further, "more group"))));
+        let mut text = format!("and {}", format_count(further, "more group"));
+        if let Some(reason) =
+            sorted.get(MAX_GROUPS).and_then(|worst| list_problems(worst, now).into_iter().next())
+        {
+            text += &format!(", such as one that {reason}");
+        }
+        lines.push(KeyFact::new(state, text));
     }
     lines
 }
 
+/// Lists why a group needs attention. Each reason continues a sentence whose subject is the group.
+fn list_problems(group: &ConsumerGroup, now: MonotonicTime) -> Vec<String> {
+    let mut problems = Vec::new();
+    if let Some(seconds) = group.not_reading_seconds.filter(|seconds| *seconds >= NOT_READING_SECONDS) {
+        problems.push(format!("has read nothing for {}", format_seconds(seconds)));
+    }
+    if group.consumers == Some(0) && group.lag.is_some_and(|lag| lag > 0) {
+        problems.push("has no consumer".to_owned());
+    }
+    if group.oldest_pending_age.is_some_and(|age| age > STUCK_SECONDS) {
+        problems.push("has not acknowledged an old entry".to_owned());
+    }
+    if group.is_at_oldest_entry {
+        problems.push("is behind by the whole stream".to_owned());
+    }
+    if group.has_recent_loss(now) {
+        problems.push("has lost entries".to_owned());
+    }
+    problems
+}
+
 fn judge_group(group: &ConsumerGroup, now: MonotonicTime) -> QueueState {
-    let is_stuck = group.oldest_pending_age.is_some_and(|age| age > STUCK_SECONDS);
-    let is_abandoned = group.consumers == Some(0) && group.lag.is_some_and(|lag| lag > 0);
-    if is_stuck || is_abandoned || group.is_at_oldest_entry || group.has_recent_loss(now) {
+    if !list_problems(group, now).is_empty() {
         return QueueState::NeedsAttention;
     }
 
     if group.lag.is_none() { QueueState::Unknown } else { QueueState::Normal }
 }
 
-fn describe_group(group: &ConsumerGroup) -> String {
+fn describe_group(group: &ConsumerGroup, now: MonotonicTime) -> String {
     let mut parts = vec![
         group
             .lag
@@ -176,5 +204,10 @@ fn describe_group(group: &ConsumerGroup) -> String {
     }
     parts.extend(group.consumers.map(|consumers| format_count(consumers, "consumer")));
 
-    format!("group {}: {}", group.name, parts.join(", "))
+    let figures = parts.join(", ");
+    let problems = list_problems(group, now);
+    if problems.is_empty() {
+        return format!("group {}: {figures}", group.name);
+    }
+    format!("group {}: {} ({figures})", group.name, problems.join(", and "))
 }
