@@ -203,7 +203,8 @@ defaults:
     swapping_used_bytes: 1GB
     # migration_stalled: how long a slot may be open (migrating or importing) before its migration can count as stalled.
     migration_stalled_seconds: 15m
-    # migration_stalled: the migration of such an open slot is stalled if no key has moved for this time.
+    # migration_stalled, migration_slow: the migration of such an open slot is stalled if no key has moved for this time.
+    # The second check reports the pause after 75 seconds, or after a quarter of this time if that is longer.
     migration_idle_seconds: 5m
     # migration_stalled: how long an atomic slot migration may run without reporting progress.
     migration_silent_seconds: 1m

@@ -994,7 +994,9 @@ groups:
       # Condition: rediscluster_check_firing{check="migration_slow"} is 1 when the same slots have been open for longer than
       # limits.migration_slow_seconds (default 5 minutes). A slot is open while it is being migrated from one primary (the source)
       # to another primary (the target).
-      # Default limits: migration_slow_seconds 5m.
+      # The check also fires when no key of an open slot has moved for 75 seconds, as after an interrupted
+      # redis-cli --cluster reshard.
+      # Default limits: migration_idle_seconds 5m, migration_slow_seconds 5m.
       # Hold: 0s, unless checks.migration_slow.hold is set.
       # Metrics: rediscluster_migration_oldest_start_timestamp_seconds.
       - alert: RedisClusterMigrationSlow
@@ -1004,11 +1006,12 @@ groups:
               and on (redis_cluster) rediscluster_alert{check="migration_slow"} == 0)[10m:15s])
             or ALERTS{check="migration_slow"} and on (redis_cluster) ALERTS{check=~"migration_stalled"} unless on (redis_cluster) rediscluster_alert{check="migration_slow"} == 0) == 1
         labels: { check: migration_slow }
-        annotations: { summary: "Slow slot migration: keys still move, but slots have been open for too long.", <<: *shared }
+        annotations: { summary: "Slow slot migration: slots have been open for too long, or their keys have stopped moving.", <<: *shared }
 
       # Condition: rediscluster_check_firing{check="slots_imbalanced"} is 1. One primary owns more slots than the mean of all
       # primaries, by more than limits.slots_imbalance_ratio. The default is 0.2, which means 20 % above the mean. If the imbalance
       # is intended, raise that limit in the configuration of the exporter.
+      # The check is clear while a slot is migrating, and for 30 seconds after slots have moved.
       # Default limits: slots_imbalance_ratio 0.2.
       # Hold: 6h, unless checks.slots_imbalanced.hold is set.
       # Metrics: rediscluster_node_slots_owned.

@@ -415,7 +415,7 @@ tests:
       - { eval_time: 1m, alertname: RedisClusterMigrationSlow, exp_alerts: [] }
       - { eval_time: 0m, alertname: RedisClusterMigrationSlow, exp_alerts: [{
           exp_labels: { redis_cluster: orders, check: migration_slow, priority: P3, severity: info },
-          exp_annotations: { summary: "Slow slot migration: keys still move, but slots have been open for too long.", description: "orders: About migration_slow.", headline: H., finding: F., first_step: S., worst: "true",
+          exp_annotations: { summary: "Slow slot migration: slots have been open for too long, or their keys have stopped moving.", description: "orders: About migration_slow.", headline: H., finding: F., first_step: S., worst: "true",
             runbook_url: "http://rce:19121/runbooks/migration_slow", status_url: "http://rce:19121/clusters/orders" } }] }
       - { eval_time: 1m, alertname: RedisClusterSlotsImbalanced, exp_alerts: [] }
       - { eval_time: 0m, alertname: RedisClusterSlotsImbalanced, exp_alerts: [{

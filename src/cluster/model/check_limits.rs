@@ -119,7 +119,8 @@ pub struct Limits {
     /// `migration_stalled`: how long a slot may be open (migrating or importing) before its migration can count as stalled.
     #[serde(deserialize_with = "units::seconds")]
     pub migration_stalled_seconds: f64,
-    /// `migration_stalled`: the migration of an open slot is stalled if no key has moved for this time.
+    /// `migration_stalled`: the migration of an open slot is stalled if no key has moved for this time. `migration_slow` reports
+    /// the pause sooner.
     #[serde(deserialize_with = "units::seconds")]
     pub migration_idle_seconds: f64,
     /// `migration_stalled`: how long an atomic migration may report no progress.

@@ -223,7 +223,7 @@ pub(super) static METRICS: &[Metric] = &[
     Metric::gauge(
         "migration_remaining_seconds",
         "Time until the slots that are open now have moved from source to target, at the speed of the last minute; \
-         absent while it is not known",
+         absent while it is not known, or nothing moves",
         ClusterBy(&["source", "target"], |result, emit| {
             emit_transfers(result, |transfer| transfer.seconds_left, emit);
         }),

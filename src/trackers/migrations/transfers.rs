@@ -60,6 +60,8 @@ struct RunningTransfer {
     /// Whether an atomic migration was seen. The bytes that the target has received then show all that moves.
     is_atomic: bool,
     moved_slots: u32,
+    /// The last poll that showed that keys or slots had moved.
+    moved_at: Option<MonotonicTime>,
     /// Keys of each open slot when it was first counted.
     first_counts: BTreeMap<u16, u64>,
     /// The samples that cover the last [`RATE_WINDOW`], oldest first.
@@ -78,6 +80,13 @@ pub struct Transfers {
     pub reshards: Arc<Vec<Reshard>>,
     /// What has moved since the exporter started.
     pub totals: TransferTotals,
+}
+
+impl Transfers {
+    /// The reshard that has not ended at this time, if there is one.
+    pub fn find_running_reshard(&self, now: MonotonicTime) -> Option<&Reshard> {
+        self.reshards.last().filter(|last| last.continues_at(now))
+    }
 }
 
 #[derive(Clone, Debug, Default)]
@@ -127,8 +136,10 @@ impl SlotTransferTracker {
             self.totals.keys += keys;
             self.totals.bytes += bytes;
             if keys > 0.0 || bytes > 0.0 || !step.moved.is_empty() {
+                transfer.moved_at = Some(view.polled_at);
                 self.add_to_reshard(&step);
             }
+            transfer.moved_at = transfer.moved_at.max(step.find_last_progress());
 
             transfers.push(transfer.summarize(&step));
             self.running.insert(pair, transfer);
@@ -200,6 +211,12 @@ struct TransferStep<'a> {
 impl TransferStep<'_> {
     fn is_atomic(&self) -> bool {
         self.open.iter().any(|migration| migration.mechanism == MigrationMechanism::Atomic)
+    }
+
+    /// The last progress of any slot that SETSLOT has opened. Its signs can appear in different polls, and then no poll counts moved keys.
+    fn find_last_progress(&self) -> Option<MonotonicTime> {
+        let slots = self.open.iter().filter(|open| open.mechanism == MigrationMechanism::SetSlot);
+        slots.filter(|open| open.progressed_at != open.started_at).filter_map(|open| open.progressed_at).max()
     }
 
     /// The source in the previous view, when it still had the slots that have moved since.
@@ -280,6 +297,7 @@ impl TransferStep<'_> {
         RunningTransfer {
             is_atomic: false,
             moved_slots: 0,
+            moved_at: None,
             first_counts: BTreeMap::new(),
             samples,
             earlier_bytes,
@@ -326,15 +344,20 @@ impl RunningTransfer {
             self.setslot_progress(step, keys_per_second)
         };
 
-        SlotTransfer {
+        let transfer = SlotTransfer {
             source: step.source,
             target: step.target,
             moved_slots: self.moved_slots,
+            moved_at: self.moved_at,
             keys_per_second,
             bytes_per_second,
             done_ratio,
             seconds_left,
+        };
+        if transfer.is_moving(step.view.polled_at) {
+            return transfer;
         }
+        SlotTransfer { keys_per_second: None, bytes_per_second: None, seconds_left: None, ..transfer }
     }
 
     fn rates(&self) -> Option<MovedData> {

@@ -6,3 +6,4 @@ mod failed_migrate;
 mod open_slots;
 mod speed;
 mod stalled;
+mod stopped;

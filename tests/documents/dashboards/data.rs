@@ -96,7 +96,9 @@ fn query_labels(prometheus: &Prometheus, expr: &str) -> BTreeSet<BTreeMap<String
 /// Waits until each query returns series for at least one node; fails with the queries that return none.
 fn wait_for_results(prometheus: &Prometheus, job: &str, queries: &[(String, String)], nodes: &[String]) {
     let has_result = |expr: &str| {
-        let expr = if is_about_events(expr) { &format!("max_over_time(({expr})[5m:1s])") } else { expr };
+        // The time left of a migration is exported only while keys move.
+        let is_brief = is_about_events(expr) || expr.contains("migration_remaining_seconds");
+        let expr = if is_brief { &format!("max_over_time(({expr})[5m:1s])") } else { expr };
         nodes.iter().any(|node| !query_labels(prometheus, &with_variables(expr, job, node)).is_empty())
     };
 

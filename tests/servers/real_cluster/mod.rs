@@ -12,6 +12,7 @@ mod denied_settings;
 mod failing_requests;
 mod first_steps;
 mod harness;
+mod interrupted_reshard;
 mod keys_flushed;
 mod kubernetes_recipes;
 mod load;

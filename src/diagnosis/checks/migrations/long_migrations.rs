@@ -1,4 +1,5 @@
-//! Slot migrations that have been open for too long: `migration_slow` while keys move, else `migration_stalled`.
+//! Measures for how long slots have been open, and for how long none of their keys has moved. Reported by `migration_slow` and
+//! `migration_stalled`.
 
 use crate::checks::framework::remembered::may_be_older;
 use crate::checks::prelude::*;
@@ -16,17 +17,16 @@ pub(in crate::checks) struct LongMigrations<'a> {
     pub(in crate::checks) seconds: f64,
 }
 
-/// Finds the migrations that have been open for more than `limit` seconds: the stalled ones, or the others.
+/// Groups the migrations for which `is_reported` holds by their source and target.
 pub(super) fn find_long_migrations<'a>(
     context: &Context<'a>,
-    limit: f64,
-    stalled: bool,
+    is_reported: impl Fn(&OpenMigration) -> bool,
 ) -> Vec<LongMigrations<'a>> {
     let mut by_ends: BTreeMap<_, LongMigrations<'a>> = BTreeMap::new();
     for open in context.history.migrations.iter().filter(|open| !open.slots.is_empty() && !open.is_left_over)
     {
-        let (seconds, is_stalled) = measure_migration(context, open);
-        if (is_stalled || seconds > limit) && is_stalled == stalled {
+        if is_reported(open) {
+            let (seconds, _) = measure_migration(context, open);
             let long = by_ends.entry((open.source, open.target)).or_default();
             long.all.push(open);
             long.slots = long.slots.union(&open.slots);
@@ -43,12 +43,21 @@ pub(super) fn find_long_migrations<'a>(
 /// whose progress is unknown.
 pub(super) fn measure_migration(context: &Context<'_>, migration: &OpenMigration) -> (f64, bool) {
     let open = migration.started_at.map_or(0.0, |at| context.view.polled_at.seconds_since(at));
-    let idle = migration.progressed_at.map_or(0.0, |at| context.view.polled_at.seconds_since(at));
     let stalled = migration.mechanism == MigrationMechanism::SetSlot
         && open > context.limits.migration_stalled_seconds
-        && idle > context.limits.migration_idle_seconds
+        && measure_pause(context, migration) > context.limits.migration_idle_seconds
         && !is_progress_unknown(context, migration);
     (open, stalled || find_failing_requests(context, migration).is_some())
+}
+
+/// Returns the seconds for which no key has moved from the source of a migration to its target. The keys of other slots count, too, because
+/// a tool may open many slots at once, and then empty one after the other.
+pub(super) fn measure_pause(context: &Context<'_>, migration: &OpenMigration) -> f64 {
+    let mut transfers = context.history.transfers.running.iter();
+    let transfer =
+        transfers.find(|it| Some(it.source) == migration.source && Some(it.target) == migration.target);
+    let moved_at = migration.progressed_at.max(transfer.and_then(|transfer| transfer.moved_at));
+    moved_at.map_or(0.0, |at| context.view.polled_at.seconds_since(at))
 }
 
 /// The requests per second that get `TRYAGAIN`, if they have done so for a minute in which the migration made no progress.

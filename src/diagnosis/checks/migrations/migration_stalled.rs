@@ -28,6 +28,7 @@ use crate::checks::prelude::*;
 use rce_cluster::model::impact::Effect;
 use rce_cluster::model::migration::MigrationMechanism;
 use rce_cluster::shard::has_orphans_from_file;
+use rce_trackers::migrations::FailedMigrate;
 
 pub static CHECK: Check = check! {
     code: "migration_stalled",
@@ -49,9 +50,9 @@ pub static CHECK: Check = check! {
 };
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct MigrationEnds {
-    source: Option<NodeId>,
-    target: Option<NodeId>,
+pub(super) struct MigrationEnds {
+    pub(super) source: Option<NodeId>,
+    pub(super) target: Option<NodeId>,
 }
 
 /// A problem with some slots that move from one node to another.
@@ -160,10 +161,27 @@ fn build_finding(context: &Context<'_>, ends: MigrationEnds, stalled: &[StalledS
         return setslot::describe_orphans(context.view, target, &open, finding);
     }
 
-    let finding = failed_migrate::add_failed_calls(context, ends, finding);
     let impact = measure_impact(context, Effect::Redirected, &open);
-    let finding = setslot::add_remedy(context, ends, &open, finding).with_impact(impact);
-    let Some(failure) = cause.and_then(|cause| cause.failure) else { return finding };
+    add_closing_steps(
+        context,
+        ends,
+        &open,
+        cause.and_then(|cause| cause.failure),
+        finding.with_impact(impact),
+    )
+}
+
+/// Gives a finding the steps that close the `open` slots. If `MIGRATE` has failed, they first remove the cause of that `failure`.
+pub(super) fn add_closing_steps(
+    context: &Context<'_>,
+    ends: MigrationEnds,
+    open: &SlotSet,
+    failure: Option<&FailedMigrate>,
+    finding: Finding,
+) -> Finding {
+    let finding = failed_migrate::add_failed_calls(context, ends, finding);
+    let finding = setslot::add_remedy(context, ends, open, finding);
+    let Some(failure) = failure else { return finding };
     failed_migrate::add_remedy(context, &failure.error, add_failure(context, failure, finding))
 }
 

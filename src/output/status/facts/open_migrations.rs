@@ -41,9 +41,12 @@ pub(in crate::status) fn format_transfers(result: &PollResult) -> impl Iterator<
 
 /// Returns one sentence about the reshard that is in progress, if there is one.
 pub(in crate::status) fn format_running_reshard(result: &PollResult) -> Option<String> {
-    let reshard =
-        result.history.transfers.reshards.last().filter(|last| last.continues_at(result.view.polled_at))?;
-    let speed = match &result.history.transfers.running[..] {
+    let now = result.view.polled_at;
+    let transfers = &result.history.transfers;
+    let reshard = transfers.find_running_reshard(now)?;
+
+    let moving = Vec::from_iter(transfers.running.iter().filter(|transfer| transfer.is_moving(now)));
+    let speed = match moving[..] {
         [] => return None,
         [only] => describe_speed(only),
         _ => String::new(),

@@ -19,7 +19,9 @@ pub struct SlotTransfer {
     pub target: NodeId,
     /// Slots that the target has received since the transfer was first seen.
     pub moved_slots: u32,
-    /// Keys per second, over the last minute; `None` until there are some seconds of history.
+    /// The last poll that showed that keys or slots had moved; `None` if none has.
+    pub moved_at: Option<MonotonicTime>,
+    /// Keys per second, over the last minute; `None` until there are some seconds of history, and while nothing moves.
     pub keys_per_second: Option<f64>,
     /// Bytes per second, over the last minute. For atomic migrations, the target counts them. For SETSLOT, they are estimated from the mean
     /// size of the source's keys.
@@ -29,6 +31,13 @@ pub struct SlotTransfer {
     pub done_ratio: Option<f64>,
     /// Seconds until the slots that are open now have moved, at the present speed.
     pub seconds_left: Option<f64>,
+}
+
+impl SlotTransfer {
+    /// Whether keys or slots have moved within the longest pause of a reshard.
+    pub fn is_moving(&self, now: MonotonicTime) -> bool {
+        self.moved_at.is_some_and(|at| now.seconds_since(at) <= Reshard::MAX_PAUSE)
+    }
 }
 
 /// Keys and bytes that moved to other nodes since the exporter started.

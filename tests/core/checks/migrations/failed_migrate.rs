@@ -171,10 +171,22 @@ fn failure_before_the_first_poll_leaves_the_causes_open() {
 }
 
 #[test]
-fn slow_migration_names_the_failure_before_it_counts_as_stalled() {
-    let (_, checked) = poll_until(600, &[open(timed_out())]);
+fn stopped_migration_has_the_steps_for_its_failure_before_it_counts_as_stalled() {
+    let (_, checked) = poll_until(400, &[open(timed_out())]);
 
     let finding = checked.finding("migration_slow");
     assert!(finding.details().contains("5 keys are left. MIGRATE timed out"), "{}", finding.summary);
+    assert_eq!(finding.situation, "migrate_timed_out");
+}
+
+#[test]
+fn slow_migration_names_a_failure_after_which_keys_have_moved() {
+    let retried = calls(calls(timed_out(), "m1", "migrate", [2, 0, 1]), "m2", RESTORE, [2, 0, 0]);
+    let states = [open(timed_out()), open(timed_out()), open(retried).key_count("m1", 300, 4)];
+
+    let (_, checked) = poll_until(600, &states);
+
+    let finding = checked.finding("migration_slow");
+    assert!(finding.details().contains("4 keys are left. MIGRATE timed out"), "{}", finding.summary);
     assert_eq!(finding.situation, "migrate_has_failed");
 }

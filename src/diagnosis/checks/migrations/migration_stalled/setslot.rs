@@ -104,7 +104,7 @@ pub(super) fn find_missing_reply(view: &ClusterView) -> Option<String> {
 
 pub(super) fn find_idle_slots(context: &Context<'_>) -> Vec<StalledSlots> {
     let mut stalled = Vec::new();
-    for idle in find_long_migrations(context, context.limits.migration_stalled_seconds, true) {
+    for idle in find_long_migrations(context, |open| measure_migration(context, open).1) {
         let ends = MigrationEnds { source: idle.all[0].source, target: idle.all[0].target };
         let at_least =
             if idle.all.iter().any(|open| is_age_unknown(context, open)) { "at least " } else { "" };
