@@ -1,5 +1,8 @@
 //! One primary owns more slots than the mean of all primaries with slots, by more than the limit. A primary without slots is
 //! new or about to leave, and does not count. `load_imbalanced` compares what the slots contain.
+//!
+//! The check is clear during a reshard, because a new primary gets its slots one by one. A reshard that has left a slot open has
+//! findings of its own, and no rebalance can start before that slot is closed.
 
 use crate::checks::prelude::*;
 
@@ -24,7 +27,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     let total: u32 = owners.iter().map(|owner| owner.slots.len()).sum();
     let mean = f64::from(total) / owners.len() as f64;
     let above = f64::from(largest.slots.len()) / mean - 1.0;
-    if above <= context.limits.slots_imbalance_ratio {
+    if above <= context.limits.slots_imbalance_ratio || is_resharding(context) {
         return Clear;
     }
 
@@ -41,4 +44,9 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         .with_evidence("mean", Count(mean as u64))
         .with_map("slots", slots)
         .into()
+}
+
+fn is_resharding(context: &Context<'_>) -> bool {
+    let has_open_slots = context.history.migrations.iter().any(|open| !open.is_left_over);
+    has_open_slots || context.history.transfers.find_running_reshard(context.view.polled_at).is_some()
 }
