@@ -270,6 +270,7 @@ groups:
       # - The nodes on one host together use almost all memory of that host. A maxmemory excuses that up to 95 %, and only while the
       #   RSS stands still.
       # The threshold for both cases is limits.memory_used_ratio (default 0.8).
+      # The default hold ends early if the memory will be full within two minutes.
       # Default limits: memory_used_ratio 0.8, host_memory_bytes (not set).
       # Hold: 5m, unless checks.memory_exhaustion.hold is set.
       # Metrics: rediscluster_node_memory_used_bytes, rediscluster_node_memory_limit_bytes.
@@ -743,6 +744,7 @@ groups:
       # - The connections of a node use more than limits.clients_ratio (default 0.8) of its maxclients. Clients, replicas and the
       #   links of the cluster bus all count.
       # - The node has rejected connections.
+      # The default hold ends early if the connections will reach the limit within two minutes.
       # When a primary is at its limit and rejects applications, the more urgent alert connections_refused fires.
       # Default limits: clients_ratio 0.8.
       # Hold: 5m, unless checks.clients_near_limit.hold is set.

@@ -260,7 +260,7 @@ components:
         memory_limit_bytes: { type: [integer, "null"], description: "maxmemory, else the memory of the host. Null for a cluster in which a primary has no maxmemory." }
         keys: { type: [integer, "null"] }
         hit_ratio: { type: [number, "null"], description: "Share of the recent reads of the shard or cluster that found their key. Null without reads, and for a replica." }
-        full_in_seconds: { type: [number, "null"], description: Time until the memory is full. Null without a forecast. }
+        full_in_seconds: { type: [number, "null"], description: Time until the memory is full. 0 if it is full. Null without a forecast. }
     Shard:
       type: object
       description: A primary with its replicas. In a split brain, each of the two primaries has an entry.

@@ -259,7 +259,7 @@ impl Trackers {
         let requests = self.requests.update(view, changes, &conditions, limits);
         self.healthy_rates.update(view, &requests);
         let failover_traffic = self.traffic.update(view, changes, &topology.failovers, &requests, limits);
-        let forecasts = self.forecasts.update(view, limits, &loads, &replication.write_rates);
+        let forecasts = self.forecasts.update(view, limits, &loads, &replication.write_rates, &requests);
         let shard_series = self.shard_series.update(view, last, &requests, &loads, interval);
 
         self.rises.update(view, &signs);

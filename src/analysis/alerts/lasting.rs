@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use rce_cluster::model::finding::Severity;
+use rce_cluster::model::finding::{Finding, Severity};
 use rce_cluster::model::time::MonotonicTime;
 use rce_diagnosis::checks::{Check, CheckResult, POLL_JITTER};
 
@@ -27,6 +27,15 @@ pub(super) const MAX_GAP: Duration = Duration::from_secs(180);
 
 /// The longest time for which a problem counts as brief. It is longer than nodes need to recover once a problem is repaired.
 const MOMENT: Duration = Duration::from_secs(10);
+
+/// A hold ends when the limit that its finding warns of is at most so many seconds away. That leaves time for the notification and a first
+/// step. A longer time would page for imports that stop well below the limit: at 5 % a minute, the hold ends at 90 %.
+const WARNING_SECONDS: f64 = 120.0;
+
+/// Whether a finding cannot wait for the rest of its hold, because it is about to reach its limit. A configured hold stays whole.
+pub(super) fn ends_hold_early(result: &CheckResult, finding: &Finding) -> bool {
+    !result.is_hold_configured && finding.seconds_to_limit.is_some_and(|seconds| seconds <= WARNING_SECONDS)
+}
 
 #[derive(Clone, Copy)]
 pub(super) struct Hold {

@@ -9,7 +9,7 @@ use rce_cluster::model::slots::{SLOT_COUNT, SlotSet};
 use rce_diagnosis::checks::{CheckResult, compute_fragmentation_limit, compute_gossip_limit};
 use rce_trackers::HistorySummary;
 use rce_trackers::counter_rates::Counter;
-use rce_trackers::forecasts::{Forecast, Resource};
+use rce_trackers::forecasts::Resource;
 
 /// The signals of a cluster and of its nodes in one poll.
 #[derive(Clone, Debug)]
@@ -113,9 +113,10 @@ impl SignalSources<'_> {
     }
 
     fn find_time_until_full(&self, member: &Member) -> Option<f64> {
-        let own = self.history.forecasts.all.iter().filter(|it| it.usage.node == member.id);
-        let of_memory = own.filter(|it| matches!(it.usage.resource, Resource::Memory | Resource::HostMemory));
-        of_memory.map(Forecast::seconds_left).reduce(f64::min)
+        let times = self.history.forecasts.list_times_left(member.id);
+        let of_memory =
+            [Resource::Memory, Resource::HostMemory].map(|resource| times.get(&resource).copied());
+        of_memory.into_iter().flatten().reduce(f64::min)
     }
 
     fn list_firing_checks(&self, signal: Signal) -> impl Iterator<Item = &CheckResult> {

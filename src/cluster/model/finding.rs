@@ -135,6 +135,8 @@ pub struct Finding {
     /// The time of the last event, if the finding only sums up events that are over. From then on, the finding explains no new
     /// problem, and is no new problem itself.
     pub over_since: Option<MonotonicTime>,
+    /// If the finding warns of a limit, the seconds in which the measured growth reaches it. A short time ends the hold of its alert.
+    pub seconds_to_limit: Option<f64>,
     /// A specific title for this finding, if the title of its check is too general.
     pub title: Option<&'static str>,
     /// If the finding only reports a consequence of a node's failure: the label of that node, and the time of the consequence.
@@ -231,6 +233,12 @@ impl Finding {
     #[must_use]
     pub fn with_fluctuation(self, fluctuation: impl Into<Option<Fluctuation>>) -> Self {
         Self { fluctuation: fluctuation.into(), ..self }
+    }
+
+    /// Sets the seconds in which the measured growth reaches the limit that the finding warns of.
+    #[must_use]
+    pub fn with_seconds_to_limit(self, seconds_to_limit: Option<f64>) -> Self {
+        Self { seconds_to_limit, ..self }
     }
 
     /// States that the steps of another check repair this finding, too. With a node, only a finding about that node counts.

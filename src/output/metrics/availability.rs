@@ -58,10 +58,10 @@ pub(super) static METRICS: &[Metric] = &[
     ),
     Metric::gauge(
         "node_full_in_seconds",
-        "Forecast time until a resource reaches its limit; absent without a forecast",
+        "Forecast time until a resource reaches its limit; 0 at the limit, absent without a forecast",
         KnownNodeBy(&["resource"], |result, member, emit| {
-            for forecast in result.history.forecasts.all.iter().filter(|it| it.usage.node == member.id) {
-                emit(&[("resource", forecast.usage.resource.as_str())], forecast.seconds_left().into());
+            for (resource, seconds) in result.history.forecasts.list_times_left(member.id) {
+                emit(&[("resource", resource.as_str())], seconds.into());
             }
         }),
     ),

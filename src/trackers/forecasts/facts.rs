@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::usage_series::Trend;
 use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::Member;
 
 /// A resource of a node whose usage is compared with a limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -11,8 +12,8 @@ use rce_cluster::model::cluster_nodes::NodeId;
 pub enum Resource {
     /// Memory that eviction cannot free, against `maxmemory`.
     Memory,
-    /// Resident memory of all nodes of a host. It is forecast if one of the nodes has no `maxmemory`, or if all have reached their
-    /// `maxmemory`.
+    /// Resident memory of all nodes of a host. It is forecast unless the `maxmemory` of the nodes will stop their growth
+    /// first.
     HostMemory,
     /// Connections, against `maxclients`.
     Connections,
@@ -36,6 +37,11 @@ impl Resource {
             Self::MainThread => "main_thread",
         }
     }
+
+    /// Whether the limit of this resource applies to a member in its present role.
+    pub(super) fn limits(self, member: &Member) -> bool {
+        member.is_primary() || matches!(self, Self::HostMemory | Self::Connections)
+    }
 }
 
 /// How much of a resource a node uses, in bytes, in connections or as a share of the time.
@@ -51,6 +57,16 @@ pub struct Usage {
     pub limit: f64,
     /// What explains the usage.
     pub detail: UsageDetail,
+    /// The bytes that replication backlogs will still take of this resource before they have their configured size.
+    pub(super) unfilled_backlog: f64,
+}
+
+impl Usage {
+    /// The bytes that samples count in advance, so that a backlog which fills up to its size is no growth. A backlog that does not fit
+    /// below the limit is not counted in advance, because it does fill the memory.
+    pub(super) fn reserved_for_backlog(&self) -> f64 {
+        if self.used + self.unfilled_backlog < self.limit { self.unfilled_backlog } else { 0.0 }
+    }
 }
 
 /// What explains the usage of a resource.

@@ -10,10 +10,15 @@ use serde::{Deserialize, Serialize};
 
 use super::buffer_growth::{BufferGrowth, NodeBuffer};
 use super::facts::{Forecast, Resource, Usage, UsageDetail};
+use super::keys_without_ttl::KeysWithoutTtl;
+use super::near_limits::{NearLimits, Nearness};
+use super::recent_growth::Outlook;
 use super::sync_durations::SyncDurations;
-use super::usage::measure_usage;
+use super::usage::{measure_capacities, measure_workloads};
 use super::usage_series::{SAMPLE_SECONDS, Trend, UsageSeries};
 use crate::load::NodeLoad;
+use crate::per_node::PerProcess;
+use crate::requests::NodeRequests;
 use rce_cluster::model::check_limits::Limits;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
@@ -40,13 +45,41 @@ struct ResourceHistory {
     measured: Option<Usage>,
 }
 
-/// The limits that nodes will reach, as of the last sample, which is up to a minute old.
+/// The limits that nodes will reach.
 #[derive(Clone, Debug, Default)]
 pub struct Forecasts {
-    /// The earliest first.
+    /// The forecasts of trends, the earliest first. They are up to a minute old, unless the limit is near.
     pub all: Arc<[Forecast]>,
     /// The buffer whose growth causes the forecast of a node's memory, or of the memory of its host.
     pub growing_buffers: BTreeMap<NodeId, NodeBuffer>,
+    /// The estimated bytes of the keys with a TTL, on the nodes that are being filled with larger keys without a TTL.
+    pub sizes_with_ttl: BTreeMap<NodeId, u64>,
+    nearness: BTreeMap<(NodeId, Resource), Nearness>,
+}
+
+impl Forecasts {
+    /// Lists the seconds until each resource of a node reaches its limit, by its trend or by its recent growth. Memory and connections that
+    /// are at their limit have 0.
+    pub fn list_times_left(&self, node: NodeId) -> BTreeMap<Resource, f64> {
+        let mut times = BTreeMap::new();
+        for forecast in self.all.iter().filter(|forecast| forecast.usage.node == node) {
+            times.insert(forecast.usage.resource, forecast.seconds_left());
+        }
+        for resource in [Resource::Memory, Resource::HostMemory, Resource::Connections] {
+            if let Some(seconds) = self.nearness.get(&(node, resource)).and_then(Nearness::seconds_left) {
+                times.insert(resource, seconds);
+            }
+        }
+        times
+    }
+
+    /// The seconds in which the recent growth of a resource reaches its limit; `None` unless it grows evenly now.
+    pub fn project_recent_growth(&self, node: NodeId, resource: Resource) -> Option<f64> {
+        match self.nearness.get(&(node, resource))?.outlook {
+            Outlook::ReachesLimit(seconds) => Some(seconds),
+            Outlook::Stops | Outlook::Unknown => None,
+        }
+    }
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -58,25 +91,71 @@ pub(crate) struct ForecastTracker {
     resources: BTreeMap<(NodeId, Resource), Box<ResourceHistory>>,
     #[serde(default)]
     buffers: BufferGrowth,
+    /// The forecasts of the last sample.
     #[serde(skip)]
-    forecasts: Forecasts,
+    trends: Vec<Forecast>,
+    #[serde(skip)]
+    growing_buffers: BTreeMap<NodeId, NodeBuffer>,
+    #[serde(skip)]
+    keys_without_ttl: PerProcess<KeysWithoutTtl>,
+    #[serde(skip)]
+    near_limits: NearLimits,
     /// The time of the first poll since the exporter started.
     #[serde(skip)]
     first_poll_at: Option<MonotonicTime>,
 }
 
 impl ForecastTracker {
-    /// Adds a poll, and returns the forecasts of the last sample. `loads` and `write_rates` are by index of
-    /// the member.
+    /// Adds a poll, and returns the forecasts. `loads`, `write_rates` and `requests` are by index of the member.
     pub(crate) fn update(
         &mut self,
         view: &ClusterView,
         limits: &Limits,
         loads: &[NodeLoad],
         write_rates: &[Option<f64>],
+        requests: &[NodeRequests],
     ) -> Forecasts {
         self.syncs.update(view);
 
+        let hosts = Hosts::new(view, limits);
+        let sizes_with_ttl =
+            self.keys_without_ttl.update(view, |keys, node| keys.update(node, view.polled_at));
+        let mut usages = measure_capacities(view, &hosts, &sizes_with_ttl);
+        let nearness = self.near_limits.update(view, &usages, requests);
+
+        let is_sample = self.advance_to_poll(view);
+        // In the first minute after a restart of the exporter, every poll tries a forecast from the restored samples. The first poll alone
+        // is not enough, because some usages depend on rates, which take several polls to measure.
+        let running = view.polled_at.seconds_since(*self.first_poll_at.get_or_insert(view.polled_at));
+        if is_sample || (running < SAMPLE_SECONDS && self.samples > 2) {
+            usages.extend(measure_workloads(view, limits, loads, write_rates, &self.syncs));
+            self.set_usage(view, usages);
+            if is_sample {
+                for history in self.resources.values_mut() {
+                    history.add_sample();
+                }
+                self.buffers.add_sample(view);
+            }
+
+            let mut forecasts = self.forecast(view);
+            self.name_growing_buffers(&mut forecasts, &hosts, view);
+            self.trends = forecasts;
+        }
+
+        let mut all = Vec::new();
+        for forecast in &self.trends {
+            match nearness.get(&(forecast.usage.node, forecast.usage.resource)) {
+                Some(nearness) => all.extend(nearness.correct(forecast)),
+                None => all.push(forecast.clone()),
+            }
+        }
+        all.sort_by(|one, other| one.seconds_left().total_cmp(&other.seconds_left()));
+
+        Forecasts { all: all.into(), growing_buffers: self.growing_buffers.clone(), sizes_with_ttl, nearness }
+    }
+
+    /// Skips the samples that were missed before this poll, and returns whether the poll is the next sample.
+    fn advance_to_poll(&mut self, view: &ClusterView) -> bool {
         let passed = view.polled_at.seconds_since(*self.started_at.get_or_insert(view.polled_at));
         // Rounded, because polls start a little early or late.
         let due = (passed / SAMPLE_SECONDS).round() as u64 + 1;
@@ -91,24 +170,7 @@ impl ForecastTracker {
                 }
             }
         }
-
-        // In the first minute after a restart of the exporter, every poll tries a forecast from the restored samples. The first poll alone
-        // is not enough, because some usages depend on rates, which take several polls to measure.
-        let running = view.polled_at.seconds_since(*self.first_poll_at.get_or_insert(view.polled_at));
-        if is_sample || (running < SAMPLE_SECONDS && self.samples > 2) {
-            self.set_usage(view, measure_usage(view, limits, loads, write_rates, &self.syncs));
-            if is_sample {
-                for history in self.resources.values_mut() {
-                    history.add_sample();
-                }
-                self.buffers.add_sample(view);
-            }
-
-            let mut forecasts = self.forecast(view);
-            self.name_growing_buffers(&mut forecasts, &Hosts::new(view, limits), view);
-            self.forecasts.all = forecasts.into();
-        }
-        self.forecasts.clone()
+        is_sample
     }
 
     fn set_usage(&mut self, view: &ClusterView, all: Vec<Usage>) {
@@ -130,23 +192,20 @@ impl ForecastTracker {
 
         forecasts.retain_mut(|forecast| {
             let resource = forecast.usage.resource;
-            let concerns_replicas = matches!(resource, Resource::HostMemory | Resource::Connections);
             let member = view.member(forecast.usage.node);
-            let Some(member) = member.filter(|member| concerns_replicas || member.is_primary()) else {
+            let Some(member) = member.filter(|member| resource.limits(member)) else {
                 return false;
             };
             forecast.is_only_shard =
                 forecast.trend.is_some_and(|trend| self.grows_alone(view, member, resource, &trend));
             true
         });
-
-        forecasts.sort_by(|one, other| one.seconds_left().total_cmp(&other.seconds_left()));
         forecasts
     }
 
     /// For each forecast whose growth is mostly buffers, sets the cause to the kind of buffer that has grown most.
     fn name_growing_buffers(&mut self, forecasts: &mut [Forecast], hosts: &Hosts<'_>, view: &ClusterView) {
-        self.forecasts.growing_buffers.clear();
+        self.growing_buffers.clear();
         for forecast in forecasts {
             let Usage { node: id, resource, .. } = forecast.usage;
             let (Some(trend), Some(member)) = (forecast.trend, view.member(id)) else { continue };
@@ -155,14 +214,18 @@ impl ForecastTracker {
             }
 
             let mut nodes = hosts.nodes_of_machine(member).to_vec();
-            let mut kinds = &BufferKind::ALL[..];
+            let mut kinds = BufferKind::ALL.to_vec();
             if resource == Resource::Memory {
                 nodes.retain(|node| node.member.id == id);
-                kinds = &BufferKind::IN_MAXMEMORY;
+                kinds = BufferKind::IN_MAXMEMORY.to_vec();
             }
-            if let Some(buffer) = self.buffers.find_fastest(&nodes, kinds, &trend) {
+            if forecast.usage.reserved_for_backlog() > 0.0 {
+                kinds.retain(|kind| *kind != BufferKind::Backlog);
+            }
+
+            if let Some(buffer) = self.buffers.find_fastest(&nodes, &kinds, &trend) {
                 forecast.cause = buffer.kind.describe();
-                self.forecasts.growing_buffers.insert(id, buffer);
+                self.growing_buffers.insert(id, buffer);
             }
         }
     }
@@ -189,10 +252,11 @@ impl ResourceHistory {
     /// Adds the usage in `measured` as a sample.
     fn add_sample(&mut self) {
         let Some(usage) = self.measured else { return self.skip_sample() };
-        self.used.add(Some(usage.used));
+        let reserved = usage.reserved_for_backlog();
+        self.used.add(Some(usage.used + reserved));
         if let UsageDetail::Memory { buffers, keys } = usage.detail {
             let [buffer_series, key_series] = &mut **self.contents.get_or_insert_default();
-            buffer_series.add(Some(buffers));
+            buffer_series.add(Some(buffers + reserved));
             key_series.add(Some(keys));
         }
     }

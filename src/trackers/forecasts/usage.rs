@@ -1,10 +1,13 @@
 //! Measures the usage of each limited resource, for the forecasts. It is measured in the same way as in the checks that report when the
 //! limit is reached.
 
+use std::collections::BTreeMap;
+
 use super::facts::{Resource, Usage, UsageDetail};
 use super::sync_durations::SyncDurations;
 use crate::load::NodeLoad;
 use rce_cluster::model::check_limits::Limits;
+use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::hosts::Hosts;
 use rce_cluster::model::replying_node::Node;
@@ -14,23 +17,35 @@ use rce_cluster::model::replying_node::buffer_kinds::BufferKind;
 const MIN_BUSY: f64 = 0.05;
 
 /// Share of its `maxmemory` from which a node is full, so that more keys no longer explain a growth of its resident memory.
-const FULL_SHARE: f64 = 0.95;
+pub(super) const FULL_SHARE: f64 = 0.95;
 
-/// The usage of all nodes that reply.
-pub(super) fn measure_usage(
+/// Measures the memory and the connections of all nodes that reply. `sizes_with_ttl` has the bytes of the keys with a TTL, for the nodes on
+/// which their number is misleading.
+pub(super) fn measure_capacities(
+    view: &ClusterView,
+    hosts: &Hosts<'_>,
+    sizes_with_ttl: &BTreeMap<NodeId, u64>,
+) -> Vec<Usage> {
+    let mut all = Vec::new();
+    for node in view.replying_nodes().filter(|node| !node.member.is_loading()) {
+        all.extend(measure_memory(node, sizes_with_ttl.get(&node.member.id).copied()));
+        all.extend(measure_host_memory(hosts, node));
+        all.extend(measure_connections(node));
+    }
+    all
+}
+
+/// Measures the main threads and the replication buffers of all nodes that reply.
+pub(super) fn measure_workloads(
     view: &ClusterView,
     limits: &Limits,
     loads: &[NodeLoad],
     write_rates: &[Option<f64>],
     syncs: &SyncDurations,
 ) -> Vec<Usage> {
-    let hosts = Hosts::new(view, limits);
     let mut all = Vec::new();
 
     for node in view.replying_nodes().filter(|node| !node.member.is_loading()) {
-        all.extend(measure_memory(node));
-        all.extend(measure_host_memory(&hosts, node));
-        all.extend(measure_connections(node));
         all.extend(loads.get(node.index).and_then(|load| measure_main_thread(node, load, limits)));
         let is_replicated = !node.member.is_primary() || node.amount("connected_slaves") > 0;
         if is_replicated && let Some(Some(rate)) = write_rates.get(node.index) {
@@ -46,23 +61,27 @@ pub(super) fn measure_usage(
 }
 
 fn new_usage(node: Node<'_>, resource: Resource, used: f64, limit: u64, detail: UsageDetail) -> Usage {
-    Usage { node: node.member.id, resource, used, limit: limit as f64, detail }
+    Usage { node: node.member.id, resource, used, limit: limit as f64, detail, unfilled_backlog: 0.0 }
 }
 
-fn measure_memory(node: Node<'_>) -> Option<Usage> {
+fn measure_memory(node: Node<'_>, size_with_ttl: Option<u64>) -> Option<Usage> {
     let limit = node.maxmemory()?;
     let evictable = node.evictable_share(node.text("maxmemory_policy")?);
-    let (buffers, data) = node.measure_kept_memory(node.counted_memory()?, evictable);
+    let used = node.counted_memory()?;
+    let (buffers, data) = node.measure_kept_memory(used, evictable);
+    let kept = size_with_ttl.map_or(buffers as f64 + data, |bytes| used.saturating_sub(bytes) as f64);
+
     let keys = node.member.keys()? as f64 * (1.0 - evictable);
     let detail = UsageDetail::Memory { buffers: buffers as f64, keys };
-    Some(new_usage(node, Resource::Memory, buffers as f64 + data, limit, detail))
+    let unfilled_backlog = node.measure_unfilled_backlog() as f64;
+    Some(Usage { unfilled_backlog, ..new_usage(node, Resource::Memory, kept, limit, detail) })
 }
 
 /// Measures the resident memory of all nodes on the machine of `node`. Only one node per machine returns it: the first node without
 /// `maxmemory`.
 ///
-/// If all nodes have a `maxmemory`, the first node returns it, and only once they are all full. From then on the keys cannot grow, but the
-/// resident memory still can.
+/// If all nodes have a `maxmemory`, the first node returns it in two cases. Either the machine has less room than the nodes may still
+/// fill. Or they are all full: then the keys cannot grow, but the resident memory still can.
 fn measure_host_memory(hosts: &Hosts<'_>, node: Node<'_>) -> Option<Usage> {
     let nodes = hosts.nodes_of_machine(node.member);
     let unlimited = nodes.iter().find(|node| node.maxmemory().is_none());
@@ -71,16 +90,19 @@ fn measure_host_memory(hosts: &Hosts<'_>, node: Node<'_>) -> Option<Usage> {
     }
 
     let is_full = |node: &Node<'_>| node.used_memory_share().is_some_and(|share| share >= FULL_SHARE);
-    if unlimited.is_none() && !nodes.iter().all(is_full) {
+    let (used, limit) = hosts.host_memory(node.member)?;
+    let rooms = nodes.iter().filter_map(|node| node.maxmemory()?.checked_sub(node.counted_memory()?));
+    let has_room = rooms.fold(used, u64::saturating_add) < limit;
+    if unlimited.is_none() && has_room && !nodes.iter().all(is_full) {
         return None;
     }
 
-    let (used, limit) = hosts.host_memory(node.member)?;
     let detail = UsageDetail::Memory {
         buffers: nodes.iter().map(|node| node.sum_buffers(&BufferKind::ALL) as f64).sum(),
         keys: nodes.iter().map(|node| node.member.keys().unwrap_or(0) as f64).sum(),
     };
-    Some(new_usage(node, Resource::HostMemory, used as f64, limit, detail))
+    let unfilled_backlog = nodes.iter().map(|node| node.measure_unfilled_backlog() as f64).sum();
+    Some(Usage { unfilled_backlog, ..new_usage(node, Resource::HostMemory, used as f64, limit, detail) })
 }
 
 fn measure_connections(node: Node<'_>) -> Option<Usage> {
@@ -105,7 +127,14 @@ fn measure_main_thread(node: Node<'_>, load: &NodeLoad, limits: &Limits) -> Opti
     let node = node.member.id;
     let resource = Resource::MainThread;
     let limit = limits.busy_ratio;
-    (used >= MIN_BUSY).then_some(Usage { node, resource, used, limit, detail: UsageDetail::None })
+    (used >= MIN_BUSY).then_some(Usage {
+        node,
+        resource,
+        used,
+        limit,
+        detail: UsageDetail::None,
+        unfilled_backlog: 0.0,
+    })
 }
 
 fn measure_backlog(node: Node<'_>, rate: f64, seconds: f64) -> Option<Usage> {

@@ -101,6 +101,11 @@ impl Trend {
         let scale = &SCALES[self.scale];
         scale.to_seconds(scale.lag + scale.comparisons)
     }
+
+    /// Whether the trend is that of the last half hour.
+    pub(super) fn is_over_minutes(&self) -> bool {
+        self.scale == MINUTES
+    }
 }
 
 impl Scale {

@@ -25,7 +25,7 @@ const FOLLOWED_POLLS: usize = 3;
 const MAX_EQUAL_POLLS: usize = 4;
 
 /// Findings about the past, which no reply shows any more: the check, and the situation if it is only one.
-const PAST_EVENTS: [(&str, &str); 21] = [
+const PAST_EVENTS: [(&str, &str); 22] = [
     ("node_stalled", ""),
     ("keys_flushed", ""),
     ("failover_happened", ""),
@@ -38,6 +38,7 @@ const PAST_EVENTS: [(&str, &str); 21] = [
     ("full_within_hours", "client_buffers"),
     ("full_within_hours", "bus_buffers"),
     ("full_within_hours", "replica_buffers"),
+    ("full_within_hours", "settings"),
     ("full_within_hours", "connections_grow"),
     ("nodes_misplaced", "forgotten_node_is_back"),
     // The counter of rejected clients has grown before the first poll.

@@ -1,6 +1,7 @@
 //! What is full next, and when.
 
 mod backtest;
+mod near_limits;
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -133,6 +133,7 @@ fn make_result(check: &'static Check, fires: bool) -> CheckResult {
         check,
         severity: check.severity,
         hold: Duration::from_secs(INTERVAL),
+        is_hold_configured: true,
         state,
         since: Vec::new(),
     }

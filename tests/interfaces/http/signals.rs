@@ -193,7 +193,9 @@ fn compare_all_views(result: &Arc<PollResult>) -> Json {
         let [_, _, fragmentation, gossip] =
             write_signals(if primary["up"] == true { signals } else { &primary["signals"] });
         let [_, lag, ..] = write_signals(&shard["nodes"][1]["signals"]);
-        let full_in = signals["full_in_seconds"].as_f64().map(format_seconds);
+        let full_in = signals["full_in_seconds"].as_f64();
+        let full_in =
+            full_in.map(|seconds| if seconds > 0.0 { format_seconds(seconds) } else { "full".into() });
         let cells = [fragmentation, gossip, lag, full_in];
         if shards.len() <= 8 && result.view.host_names.is_empty() {
             assert_has_line(&narrow, primary, cells.clone());
@@ -258,6 +260,20 @@ fn views_of_a_working_cluster_have_its_worst_nodes_its_sums_and_its_forecast() {
     let page = Page::read(&status::render_cluster_page(&polled(&result)));
     for section in ["overview", "shards"] {
         assert!(page.id(section).unwrap().text.contains(&format!("about {left}")), "{section}");
+    }
+}
+
+#[test]
+fn views_call_a_full_node_full() {
+    let full = |second| simulate_work(3, second).info("m1", "used_memory", &(4100 * MB).to_string());
+    let result = Arc::new(poll_until(120, 60, full));
+
+    assert_eq!(compare_all_views(&result)["signals"]["full_in_seconds"], 0.0);
+
+    let page = Page::read(&status::render_cluster_page(&polled(&result)));
+    for section in ["overview", "shards"] {
+        let text = &page.id(section).unwrap().text;
+        assert!(text.contains("full") && !text.contains("full in"), "{section}: {text}");
     }
 }
 

@@ -230,7 +230,7 @@ impl CheckAlerts {
         now: MonotonicTime,
         step: Duration,
     ) {
-        let Places { findings, observed } = places;
+        let Places { findings, observed, .. } = places;
         if findings.is_empty() {
             self.clear_at = Some(now);
         }
@@ -272,9 +272,11 @@ impl CheckAlerts {
             let Some(last_seen) = times.last_seen() else { continue };
             let finding = places.findings.get(place);
             let planning = finding.map(|finding| finding.planning);
+            let is_near_limit = places.near_limit.contains(place);
 
             let has_lasted = match result.check.severity {
                 _ if places.observed.is_empty() || planning == Some(Planning::Undecided) => false,
+                Severity::P1 if is_near_limit => true,
                 // While a cluster recovers, its problem can appear in another shard for a moment. That must not page again.
                 Severity::P1 if is_any_due && times.are_brief(hold) => false,
                 // While the alert of the whole cluster is due, a shard that recovers later than the others pages only after a full hold.
@@ -284,7 +286,7 @@ impl CheckAlerts {
                 _ if result.severity == Severity::P3 && finding.is_some_and(|it| reported.covers(it)) => {
                     false
                 }
-                Severity::P2 | Severity::P3 => times.have_lasted(hold),
+                Severity::P2 | Severity::P3 => is_near_limit || times.have_lasted(hold),
             };
             let key = (result.severity, place.clone());
             let goes_on = finding.is_some() && self.due.contains_key(&key);

@@ -37,7 +37,8 @@ pub(super) fn list_places(
     for (place, finding) in &places.findings {
         let key = (result.severity, place.clone());
         let Some(times) = tracked.problems.get(place) else { continue };
-        if !times.have_lasted(hold) || tracked.due.contains_key(&key) {
+        let is_hold_over = times.have_lasted(hold) || places.near_limit.contains(place);
+        if !is_hold_over || tracked.due.contains_key(&key) {
             continue;
         }
 

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::alerts::alert::AlertPlace;
 use crate::alerts::carried_findings::CarriedFindings;
+use crate::alerts::lasting::ends_hold_early;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::finding::Finding;
 use rce_diagnosis::checks::CheckResult;
@@ -17,6 +18,8 @@ pub(super) struct Places<'a> {
     pub(super) findings: BTreeMap<AlertPlace, &'a Finding>,
     /// The places whose problem this poll shows. The findings of the others are carried.
     pub(super) observed: BTreeSet<AlertPlace>,
+    /// The observed places whose hold ends early, because they are about to reach a limit.
+    pub(super) near_limit: BTreeSet<AlertPlace>,
 }
 
 /// Chooses one finding for each place: the first one, unless another one guards the last copy of some keys.
@@ -30,6 +33,9 @@ pub(super) fn group_by_place<'a>(
         let place = AlertPlace::from_finding(result.check, finding, view);
         if !carried.contains(result.check.code, finding) {
             places.observed.insert(place.clone());
+            if ends_hold_early(result, finding) {
+                places.near_limit.insert(place.clone());
+            }
         }
 
         let first = places.findings.entry(place).or_insert(finding);

@@ -43,6 +43,16 @@ impl Node<'_> {
         self.measure_buffer(kind).saturating_add(engines - outside)
     }
 
+    /// Bytes that the replication backlog will still allocate. From 7.0 on, a server allocates it as writes arrive.
+    pub fn measure_unfilled_backlog(&self) -> u64 {
+        if self.amount("repl_backlog_active") == 0 {
+            return 0;
+        }
+
+        let Some(allocated) = self.unsigned(BufferKind::Backlog.field()) else { return 0 };
+        self.amount("repl_backlog_size").saturating_sub(allocated)
+    }
+
     /// Bytes of these kinds of buffers together.
     pub fn sum_buffers(&self, kinds: &[BufferKind]) -> u64 {
         kinds.iter().map(|kind| self.measure_buffer(*kind)).fold(0, u64::saturating_add)

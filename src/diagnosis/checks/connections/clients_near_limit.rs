@@ -8,6 +8,7 @@ use crate::checks::framework::setting_change::{SettingChange, with_changes};
 use crate::checks::prelude::*;
 use rce_cluster::model::errors::ErrorCause;
 use rce_cluster::model::replying_node::Connections;
+use rce_trackers::forecasts::Resource;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "clients_near_limit",
@@ -135,6 +136,9 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     let finding = Finding::new(Subject::node(node.member), headline)
         .with_details(details)
         .with_magnitude((share - allowed).max(0.0))
+        .with_seconds_to_limit(
+            context.history.forecasts.project_recent_growth(node.member.id, Resource::Connections),
+        )
         .with_fluctuation(is_harmless.then_some(Gauge))
         .with_evidence("connections", Count(in_use))
         .with_evidence("maxclients", Count(maxclients))

@@ -17,9 +17,14 @@ pub(in crate::checks) static CHECK: Check = check! {
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {
-    let urgent = context.history.forecasts.all.iter().filter(|forecast| forecast.is_urgent());
-    let mut findings =
-        urgent.filter_map(|forecast| full_within_days::build_finding(context, forecast)).collect_vec();
+    let forecasts = &context.history.forecasts;
+    let mut findings = Vec::new();
+    for forecast in forecasts.all.iter().filter(|forecast| forecast.is_urgent()) {
+        let Some(finding) = full_within_days::build_finding(context, forecast) else { continue };
+        let seconds = forecasts.project_recent_growth(forecast.usage.node, forecast.usage.resource);
+        findings.push(finding.with_seconds_to_limit(seconds));
+    }
+
     let limit = context.limits.certificate_remaining_seconds.min(WITHIN_HOURS);
     for finding in evaluate_certificates(context, limit).findings() {
         findings.push(finding.clone().in_situation("certificate_ends"));

@@ -9,8 +9,14 @@ use crate::checks::prelude::*;
 /// of a cache.
 const MAX_BIG_KEYS: u64 = 10;
 
+/// Estimates the bytes of the keys with a TTL. `None` unless the node has a few big keys, or is being filled with keys without a TTL.
+pub(super) fn estimate_size_of_keys_with_ttl(context: &Context<'_>, node: Node<'_>) -> Option<u64> {
+    let by_growth = context.history.forecasts.sizes_with_ttl.get(&node.member.id).copied();
+    estimate_from_key_sizes(node).into_iter().chain(by_growth).min()
+}
+
 /// Estimates the bytes of the keys with a TTL from INFO keysizes. `None` unless that shows a few big keys.
-pub(super) fn estimate_size_of_keys_with_ttl(node: Node<'_>) -> Option<u64> {
+fn estimate_from_key_sizes(node: Node<'_>) -> Option<u64> {
     let (keys, with_ttl) = node.snapshot.count_keys()?;
     let without_ttl = keys.saturating_sub(with_ttl);
     if without_ttl == 0 {

@@ -23,6 +23,7 @@ use rce_cluster::model::eviction::Eviction;
 use rce_cluster::model::hosts::Host;
 use rce_cluster::model::replying_node::buffer_kinds::BufferKind;
 use rce_cluster::shard::MemoryUse;
+use rce_trackers::forecasts::Resource;
 
 pub static CHECK: Check = check! {
     code: "memory_exhaustion",
@@ -88,7 +89,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     }
 
     let refusals = rate_of_refusals(context, node, "OOM").filter(|rate| *rate > 0.0);
-    let estimate = if is_full_by_number { None } else { estimate_size_of_keys_with_ttl(node) };
+    let estimate = if is_full_by_number { None } else { estimate_size_of_keys_with_ttl(context, node) };
     let small_keys = estimate.filter(|bytes| is_too_much(used.saturating_sub(*bytes) as f64));
     let is_only_refusing = !is_full_by_number && small_keys.is_none();
     if is_only_refusing && refusals.is_none() {
@@ -105,7 +106,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
             evictable * 100.0
         )
     } else {
-        describe_eviction(policy, evictable, buffers as f64 > keys_to_keep)
+        describe_eviction(node, policy, evictable, buffers as f64 > keys_to_keep)
     };
 
     let client_buffers = node.measure_buffer(BufferKind::Clients);
@@ -125,6 +126,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     }
     .with_details(details)
     .with_magnitude(share - allowed + refusals.unwrap_or(0.0))
+    .with_seconds_to_limit(context.history.forecasts.project_recent_growth(node.member.id, Resource::Memory))
     .with_fluctuation(Gauge)
     .with_evidence("used", Bytes(used))
     .with_evidence("maxmemory", Bytes(limit))
@@ -139,9 +141,17 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
 }
 
 /// What a node does at its limit if it can evict this share of its keys, as a sentence without its full stop.
-fn describe_eviction(policy: &str, evictable: f64, has_mostly_buffers: bool) -> String {
+fn describe_eviction(node: Node<'_>, policy: &str, evictable: f64, has_mostly_buffers: bool) -> String {
     if evictable <= 0.0 && Eviction::parse(policy) == Eviction::KeysWithTtl {
-        format!("None of its keys has a TTL, so it evicts nothing ({policy}) and refuses writes when full")
+        match node.amount("evicted_keys") {
+            0 => format!(
+                "None of its keys has a TTL, so it evicts nothing ({policy}) and refuses writes when full"
+            ),
+            evicted => format!(
+                "It has evicted {} so far. No key with a TTL is left ({policy}), so it refuses writes when full",
+                format_count(evicted, "key")
+            ),
+        }
     } else if evictable <= 0.0 {
         format!("It evicts nothing ({policy}) and refuses writes when full")
     } else if has_mostly_buffers {
@@ -234,9 +244,13 @@ fn evaluate_machine(context: &Context<'_>, host: &Host<'_>, nodes: &[Node<'_>]) 
     let nodes = used.iter().map(|(node, _)| *node).collect_vec();
     let copied = nodes.iter().map(|node| CopiedPages.measure(context, *node)).fold(0, u64::saturating_add);
     let each = used.iter().map(|(node, rss)| (node, Bytes(*rss)));
+    let forecasts = &context.history.forecasts;
+    let seconds_to_limit =
+        nodes.iter().find_map(|node| forecasts.project_recent_growth(node.member.id, Resource::HostMemory));
     let finding = Finding::new(Subject::nodes(&nodes), headline)
         .with_details(details)
         .with_magnitude(share - allowed)
+        .with_seconds_to_limit(seconds_to_limit)
         .with_fluctuation(Gauge)
         .with_evidence("host", host.name)
         .with_evidence("rss", Bytes(total.saturating_sub(copied)))

@@ -9,6 +9,7 @@
 use super::migration_memory::{MigrationMemory, estimate_migration_memory};
 use crate::checks::prelude::*;
 use rce_cluster::model::migration::{MigrationMechanism, OpenMigration};
+use rce_trackers::forecasts::Resource;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "migration_unsafe",
@@ -75,10 +76,15 @@ fn evaluate_target(context: &Context<'_>, target: Option<NodeId>, open: &[&OpenM
     );
     let details = format!("In addition, {incoming_text}{slots_text} is still to come.");
 
+    // A target that is not too full yet, and has room for what is still to come, stops growing below its limit.
+    let may_fill_up = too_full || incoming.is_some_and(|incoming| incoming >= free);
+    let seconds_to_limit = if may_fill_up { project_memory(context, node, &memory) } else { None };
+
     let finding =
         Finding::new(Subject { slots: known_slots.clone(), ..Subject::node(node.member) }, headline)
             .with_details(details)
             .with_magnitude(share)
+            .with_seconds_to_limit(seconds_to_limit)
             .with_optional_evidence("slots", known_slots)
             .with_evidence("target", &node.member.label)
             .with_list("sources", sources)
@@ -91,6 +97,17 @@ fn evaluate_target(context: &Context<'_>, target: Option<NodeId>, open: &[&OpenM
             .with_optional_evidence("incoming", incoming.map(Bytes))
             .with_evidence("incoming_limit", Ratio(limits.migration_incoming_ratio));
     with_cancelling_nodes(context, finding, node, open).into()
+}
+
+/// The seconds in which the recent growth fills the `memory` of the target.
+fn project_memory(context: &Context<'_>, target: Node<'_>, memory: &MigrationMemory) -> Option<f64> {
+    let forecasts = &context.history.forecasts;
+    if matches!(memory, MigrationMemory::OfNode { .. }) {
+        return forecasts.project_recent_growth(target.member.id, Resource::Memory);
+    }
+
+    let nodes = context.hosts().nodes_of_machine(target.member);
+    nodes.iter().find_map(|node| forecasts.project_recent_growth(node.member.id, Resource::HostMemory))
 }
 
 /// Sets the nodes on which the steps stop the migrations to `target`. Valkey cancels atomic migrations on their source, and Redis on

@@ -20,6 +20,8 @@ pub struct CheckResult {
     pub severity: Severity,
     /// The configured hold, else that of the table.
     pub hold: Duration,
+    /// Whether the configuration sets the hold, even if to its default.
+    pub is_hold_configured: bool,
     /// The result of the check.
     pub state: CheckState,
     /// Since when each finding has been present, in the order of the findings.
@@ -51,6 +53,7 @@ pub fn evaluate_all(context: &Context<'_>, overrides: &BTreeMap<String, CheckSet
                 check,
                 severity,
                 hold: check.find_hold(overrides),
+                is_hold_configured: overrides.get(check.code).is_some_and(|settings| settings.hold.is_some()),
                 state: evaluate_check(check, context),
                 since: Vec::new(),
             });

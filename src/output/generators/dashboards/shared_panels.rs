@@ -26,7 +26,7 @@ pub(super) fn build_time_until_full() -> Panel {
     tile("Time until full", TIME_UNTIL_FULL)
         .about(
             "Time until memory reaches maxmemory, or the memory of the host, if the present growth \
-             continues. *No forecast*: the growth is not steady, the limit is far away or reached already, \
+             continues. *No forecast*: the growth is not steady, the limit is far away, \
              or the exporter has too little history.",
         )
         .query(find_time_until_full(ALL))

@@ -66,7 +66,8 @@ pub(super) const FAILING: Style = PERCENT.warn_from(0.0, "red").states(&[
     ("4", "at risk", "orange"),
 ]);
 /// The style for the time until a limit is reached. The value -1 is the code for no forecast.
-pub(super) const TIME_UNTIL_FULL: Style = SECONDS.decimals(1).states(&[("-1", "no forecast", "")]);
+pub(super) const TIME_UNTIL_FULL: Style =
+    SECONDS.decimals(1).states(&[("-1", "no forecast", ""), ("0", "full", "red")]);
 /// The style for the number of groups of nodes that reach each other.
 pub(super) const PARTITIONS: Style = COUNT.warn_from(2.0, "orange").states(&[("1", "none seen", "")]);
 pub(super) const LAG: Style = BYTES.limits(&["replication_lag_bytes"]);

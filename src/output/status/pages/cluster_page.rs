@@ -145,7 +145,11 @@ fn render_key_figures(result: &PollResult, signals: &Signals) -> Markup {
             (render_key_figure("keys", signals.keys.map(format_key_count), false))
             @if let Some(share) = signals.hit_rate { (render_key_figure("hit rate", Some(format_short_percent(share)), false)) }
             @if let Some(seconds) = signals.full_in_seconds {
-                (render_key_figure("first node full in", Some(format!("about {}", format_seconds(seconds))), true))
+                @if seconds > 0.0 {
+                    (render_key_figure("first node full in", Some(format!("about {}", format_seconds(seconds))), true))
+                } @else {
+                    (render_key_figure("memory of a node", Some("full".to_owned()), true))
+                }
             }
         }
     }

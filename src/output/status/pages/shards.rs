@@ -190,7 +190,9 @@ fn render_memory(facts: &NodeFacts<'_>) -> Markup {
                 rect.full[share > 0.8] width=(format!("{:.0}", (share * 100.0).min(100.0))) height="4" {}
             }
         }
-        @if let Some(seconds) = facts.signals.full_in_seconds { div.bad { "full in about " (format_seconds(seconds)) } }
+        @if let Some(seconds) = facts.signals.full_in_seconds {
+            div.bad { "full" @if seconds > 0.0 { " in about " (format_seconds(seconds)) } }
+        }
     }
 }
 

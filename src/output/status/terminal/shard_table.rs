@@ -279,7 +279,9 @@ impl Cells<'_> {
             Heading::Slots => self.write_slots(shard),
             Heading::Keys => signals.keys.map(format_key_count),
             Heading::Memory => signals.memory.map(|memory| self.write_memory(memory)),
-            Heading::FullIn => signals.full_in_seconds.map(format_seconds),
+            Heading::FullIn => signals
+                .full_in_seconds
+                .map(|seconds| if seconds > 0.0 { format_seconds(seconds) } else { "full".to_owned() }),
             Heading::Hits => signals.hit_rate.map(format_short_percent),
             Heading::Fragmentation => self.write_worst_node(shard, Signal::Fragmentation),
             Heading::Gossip => self.write_worst_node(shard, Signal::Gossip),

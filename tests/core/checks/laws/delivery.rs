@@ -88,7 +88,14 @@ fn evaluate(check: &'static Check, problems: &[Problem], second: u64, start: Mon
     } else {
         CheckState::from_findings(findings)
     };
-    CheckResult { check, severity: check.severity, hold: check.hold, state, since: Vec::new() }
+    CheckResult {
+        check,
+        severity: check.severity,
+        hold: check.hold,
+        is_hold_configured: false,
+        state,
+        since: Vec::new(),
+    }
 }
 
 impl Night {
