@@ -12,6 +12,9 @@ const STEP: f64 = 1.05;
 /// Seconds without a step after which the memory no longer counts as growing.
 const MAX_AGE: f64 = 86_400.0;
 
+/// The most seconds between a step and an eviction that counts as its consequence.
+const MAX_PAUSE: f64 = 600.0;
+
 /// What a node has in its memory. Sizes are in bytes.
 #[derive(Clone, Copy, Debug)]
 pub struct Contents {
@@ -59,7 +62,15 @@ impl MemoryGrowth {
         let Some(now) = Contents::from_node(node) else { return };
         let lowest = self.lowest.get_or_insert(now);
         if now.size > lowest.size * STEP {
-            self.before = Some((std::mem::replace(lowest, now), now.at));
+            let previous = std::mem::replace(lowest, now);
+            let before = match self.before {
+                // Evicting many small keys makes steps within seconds. Only the contents from before them show what has filled the node.
+                Some((earlier, at)) if now.keys < previous.keys && now.at.seconds_since(at) <= MAX_PAUSE => {
+                    earlier
+                }
+                _ => previous,
+            };
+            self.before = Some((before, now.at));
         } else if now.size <= lowest.size {
             *lowest = now;
         }
