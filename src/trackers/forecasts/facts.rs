@@ -58,7 +58,7 @@ pub struct Usage {
     /// What explains the usage.
     pub detail: UsageDetail,
     /// The bytes that replication backlogs will still take of this resource before they have their configured size.
-    pub(super) unfilled_backlog: f64,
+    pub unfilled_backlog: f64,
 }
 
 impl Usage {

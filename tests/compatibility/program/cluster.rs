@@ -160,6 +160,7 @@ fn add_long_history(result: &mut PollResult) {
         used: 2.0,
         limit: 1.0,
         detail: UsageDetail::Seconds(1.0),
+        unfilled_backlog: 0.0,
     };
     result.history.forecasts.all =
         [Forecast { usage, trend: None, cause: "writes", is_only_shard: false }].into();

@@ -24,7 +24,8 @@ fn find_first_alert_with(
     state: impl Fn(f64) -> Cluster,
 ) -> Option<u32> {
     for second in (0..=seconds).step_by(INTERVAL) {
-        if poll_at(&mut analyzer, second, &state).is_due(code) == Some(true) {
+        let poll = poll_at(&mut analyzer, second, &state);
+        if poll.is_due(code) == Some(true) {
             return Some(second);
         }
     }
