@@ -11,13 +11,13 @@ use rce_diagnosis::operations::huge_keys::{HUGE_BYTES, KeySize};
 use rce_diagnosis::operations::room::count_within;
 
 /// The first measurement looks at few elements of each key, because a server runs hundreds of these commands without a pause.
-pub(super) const ESTIMATE: KeyCommands = &[&["MEMORY", "USAGE", KEY, "SAMPLES", "512"]];
+pub(super) const ESTIMATE: KeyCommands = &[&["MEMORY", "USAGE", KEY, "SAMPLES", "128"]];
 
 /// The second measurement is exact for most keys. Looking at all of four million elements would block a server for a second.
 const MEASURE: KeyCommands = &[&["MEMORY", "USAGE", KEY, "SAMPLES", "50000"]];
 
 /// A key with more elements than [`ESTIMATE`] looks at has at least this many bytes. Such a key is measured again.
-const SAMPLED_BYTES: u64 = 8 << 10;
+const SAMPLED_BYTES: u64 = 4 << 10;
 
 /// Returns the bytes of memory of each key, or 0 if it is gone. `importing` are the slots that need `ASKING`.
 pub(crate) async fn measure_keys(
