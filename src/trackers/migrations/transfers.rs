@@ -153,8 +153,8 @@ impl SlotTransferTracker {
         let Some(source) = step.source_before() else { return };
         let Some(target) = step.view.member(step.target) else { return };
 
-        // Slots from the same shard or from a failed node have a new owner, but no keys have moved.
-        if source.shard == target.shard || source.is_failed {
+        // Slots from the same shard, or from or for a failed node, have a new owner, but no keys have moved.
+        if source.shard == target.shard || source.is_failed || target.is_failed {
             return;
         }
 
