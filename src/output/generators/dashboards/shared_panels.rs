@@ -30,7 +30,7 @@ pub(super) fn build_time_until_full() -> Panel {
              or the exporter has too little history.",
         )
         .query(find_time_until_full(ALL))
-        .runbooks(&["full_within_hours", "full_within_days"])
+        .runbooks(&["full_within_hours", "full_within_days", "memory_exhaustion"])
 }
 
 /// Completes a panel of the replication lag: draws each replica's limit from the query `limits`, and links to the runbooks.
