@@ -1046,6 +1046,9 @@ groups:
       # maxmemory 0
       #     is reported if: The nodes of a host use more than half of its memory. Or a node uses more than 1 GB, and
       #     limits.host_memory_bytes is not set.
+      # maxmemory
+      #     is reported if: It is above 95 % of the memory of the host or container. The kernel then kills the server before it
+      #     reaches its limit.
       # repl-backlog-size
       #     is reported if: It holds less than limits.backlog_write_seconds (default 1 minute) of writes, and the hosts have memory
       #     for more.

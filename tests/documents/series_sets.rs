@@ -1,4 +1,4 @@
-//! `/metrics?series=rules` has the metrics that alert rules read, one for rules of users, and three for the dashboards.
+//! `/metrics?series=rules` has the metrics that alert rules read, one for rules of users, the version, and three for the dashboards.
 //!
 //! The recording rules in `alerts/migration` need both sets: they record for dashboards.
 
@@ -64,7 +64,7 @@ fn set_has_every_metric_that_a_rule_reads() {
 }
 
 #[test]
-fn set_adds_only_the_checks_the_verdict_and_the_problems() {
+fn set_adds_only_the_checks_the_version_the_verdict_and_the_problems() {
     let read_by_rules: BTreeSet<_> =
         list_rule_files().iter().flat_map(|path| find_metrics_of_rules(path)).collect();
 
@@ -75,6 +75,7 @@ fn set_adds_only_the_checks_the_verdict_and_the_problems() {
         Vec::from_iter(unread),
         [
             "rediscluster_check_firing",
+            "rediscluster_exporter_build_info",
             "rediscluster_node_finding_start_timestamp_seconds",
             "rediscluster_problem_start_timestamp_seconds",
             "rediscluster_verdict"

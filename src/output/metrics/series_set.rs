@@ -7,7 +7,6 @@ const READ_BY_RULES: &[&str] = &[
     "rediscluster_alert_planned",
     "rediscluster_alert_text",
     "rediscluster_check_unknown",
-    "rediscluster_exporter_build_info",
     "rediscluster_exporter_config_last_reload_successful",
     "rediscluster_exporter_polls_overrun_total",
     "rediscluster_exporter_polls_panicked_total",
@@ -29,6 +28,8 @@ const READ_BY_RULES: &[&str] = &[
     "rediscluster_view_rank",
     // Only rules that users write read this metric.
     "rediscluster_check_firing",
+    // This metric shows the version of an exporter of which only this set is scraped.
+    "rediscluster_exporter_build_info",
     // No rule reads the following metrics. They are in this set so that the dashboards show the verdict and the problems as early as
     // the alerts do.
     "rediscluster_node_finding_start_timestamp_seconds",

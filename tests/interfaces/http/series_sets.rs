@@ -44,7 +44,7 @@ fn each_series_is_in_exactly_one_set() {
         let has = |set: &[(String, String)], wanted: &str| set.iter().any(|(name, _)| name == wanted);
         assert!(has(&rules, "rediscluster_exporter_build_info"));
         assert!(has(&other, "process_cpu_seconds_total"));
-        assert_eq!(has(&rules, "rediscluster_node_memory_used_bytes"), has_nodes, "{query}");
+        assert_eq!(has(&rules, "rediscluster_node_keys"), has_nodes, "{query}");
         assert_eq!(has(&other, "rediscluster_node_memory_rss_bytes"), has_nodes, "{query}");
     }
 }

@@ -171,9 +171,10 @@ fn old_loss_withholds_only_the_steps_that_can_delete_its_copy() {
         .assert_steps("commands_refused", &["Set `min-replicas", "Follow [data_lost]", "Set `min-replicas"]);
 
     let not_saving = emptied.clone().info("m1", "rdb_last_bgsave_status", "err");
-    timeline
-        .poll(&not_saving, 1)
-        .assert_steps("persistence_failing", &["Give the data", "Follow [data_lost]"]);
+    timeline.poll(&not_saving, 1).assert_steps(
+        "persistence_failing",
+        &["Read the end of the log", "Give the data", "Follow [data_lost]"],
+    );
 
     let checked = timeline.poll(&failed(emptied, "r1"), 2);
     assert_eq!(
