@@ -49,6 +49,8 @@ const OTHER_READS: [&str; 23] = [
     "ok-to-stop NODE",
 ];
 
+const NODE_TIMEOUT_MS: u32 = 8000;
+
 /// The exit code for arguments that the program does not understand.
 const INVALID: i32 = 4;
 
@@ -91,6 +93,7 @@ impl Hardship {
             Self::FullDisk => {
                 write_orphans(cluster);
                 await_replica(cluster);
+                await_last_gossip(cluster, node);
                 block_file(cluster, node, "nodes.conf");
             }
             Self::NarrowAcl => {
@@ -115,6 +118,15 @@ impl Hardship {
             }
         }
     }
+}
+
+/// Waits until each peer has pinged a node without making it write its `nodes.conf`. With a full disk, news from a peer would end the node.
+fn await_last_gossip(cluster: &Cluster, node: &str) {
+    let ping_time = Duration::from_millis(u64::from(NODE_TIMEOUT_MS) / 2) + Duration::from_secs(2);
+    await_that("the node table is settled", || {
+        let written = std::fs::metadata(cluster.file(node, "nodes.conf")).unwrap().modified().unwrap();
+        written.elapsed().is_ok_and(|age| age > ping_time)
+    });
 }
 
 /// All that a read must leave as it is on a node.
@@ -164,7 +176,7 @@ fn run_read(cluster: &Cluster, operator: &Operator, hardship: Hardship, read: &s
 
 fn assert_that_reads_change_nothing(hardship: Hardship) {
     skip_without_server!();
-    let cluster = Cluster::of(3, 1).node_timeout_ms(8000).conf("save \"\"").boot();
+    let cluster = Cluster::of(3, 1).node_timeout_ms(NODE_TIMEOUT_MS).conf("save \"\"").boot();
     let operator = Operator::new();
     for shard in 0..3 {
         await_info(&cluster, cluster.replica(shard), "master_link_status", "up");

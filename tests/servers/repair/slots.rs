@@ -143,12 +143,15 @@ fn doubled_key_stays_with_its_owner_while_a_replica_of_the_target_has_the_old_va
     let port = setting(&cluster, target, "port");
     assert_eq!(cluster.cli(owner, &["MIGRATE", "127.0.0.1", &port, "{b}1", "0", "5000", "COPY"]), "OK");
     assert_eq!(cluster.cli(owner, &["SET", "{b}1", "newer"]), "OK");
-    await_that("the replica has the old value", || count_keys(&cluster, replica) == 1);
+    // Since Redis 8.4, DBSIZE leaves out the keys of a slot that the shard does not own.
+    await_that("the replica has the old value", || cluster.cli(replica, &["INFO"]).contains("db0:keys=1,"));
     assert_eq!(cluster.cli(replica, &["CLIENT", "PAUSE", "600000", "WRITE"]), "OK");
 
     let operator = Operator::new();
     let call = format!("close-slots {owner} {target} --yes");
-    operator.run(&call).expect(1, "No further key is deleted");
+    // Valkey refuses to open the slot while the replica is paused.
+    let is_valkey = cluster.cli(target, &["INFO", "server"]).contains("valkey_version");
+    operator.run(&call).expect(1, if is_valkey { "NOREPLICAS" } else { "No further key is deleted" });
     assert_eq!(cluster.cli(owner, &["GET", "{b}1"]), "newer");
 
     cluster.cli(replica, &["CLIENT", "UNPAUSE"]);
