@@ -12,7 +12,15 @@ use rce_diagnosis::operations::topology::meet::Server;
 /// Reads the node table and the address of a server, which need not be a member.
 pub(super) async fn read_server(session: &Session, target: &Target) -> Result<Server> {
     let mut server = session.connect(target).await?;
-    let table = server.read_table().await?;
+    let table = match server.read_table().await {
+        // Redis 7.0 shows no table while it loads, as a new replica does after `meet` has attached it.
+        Err(error) if error.has_code("LOADING") => {
+            server = session.wait_for_server(target, true).await?;
+            server.read_table().await?
+        }
+        table => table?,
+    };
+
     let own = table.own_row().ok_or_else(|| server.reject_reply("CLUSTER NODES"))?.clone();
     let rows = table.table.rows.iter().filter(|row| !row.handshake).cloned().collect();
     let disconnected = table.disconnected_peers;

@@ -81,6 +81,25 @@ fn meet_refuses_another_cluster_and_a_broken_node_and_outlasts_a_ban() {
     });
 }
 
+/// Redis 7.0 refuses `CLUSTER NODES` while it loads a full sync.
+#[test]
+fn meet_outlasts_the_loading_of_a_new_replica() {
+    skip_without_server!();
+    let slow_loading = "key-load-delay 20000\nloading-process-events-interval-bytes 1024\nrdbcompression no";
+    let mut cluster = boot(Cluster::of(1, 0).conf(slow_loading));
+    let new = cluster.add();
+    let guide = cluster.primary(0);
+    let mut client = Client::new(guide);
+    for number in 0..200 {
+        client.send(format!("SETRANGE {number} 2000 x"));
+    }
+
+    Operator::new().run(&format!("meet {guide} {new} --as-replica --yes")).expect(0, "as a replica");
+
+    await_info(&cluster, &new, "master_link_status", "up");
+    assert_eq!(count_keys(&cluster, &new), 200);
+}
+
 /// Makes the first replica fall back to `SYNC`, with which it acknowledges no writes.
 pub(super) fn fall_back_to_sync(cluster: &Cluster) {
     let primary = cluster.primary(0);
