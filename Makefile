@@ -1,7 +1,7 @@
 # The two main commands are `make demo` and `make test`.
 CARGO ?= cargo
 .DEFAULT_GOAL := help
-.PHONY: help demo demo-fault demo-heal test test-all test-core test-release test-image test-chart test-package build deb bench bench-scale bench-outages bench-interfaces bench-peer bench-compare fmt docs e2e long follower screenshots release
+.PHONY: help demo demo-fault demo-heal test test-all test-core test-release test-image test-chart test-package build deb bench bench-scale bench-outages bench-interfaces bench-peer bench-compare compare-results fmt docs e2e long follower screenshots release
 
 main_targets = demo demo-fault demo-heal test test-all test-core build deb fmt docs
 
@@ -76,6 +76,9 @@ bench-peer: ## compare with redis_exporter on the same real clusters of 6, 30 an
 
 bench-compare: ## compare the instructions of a poll and a scrape in the commit OLD=main with the working tree, or with NEW
 	@CARGO="$(CARGO)" scripts/compare-commits "$(or $(OLD),main)" "$(NEW)" $(ARGS)
+
+compare-results: ## compare all results of the scenarios in the commit OLD=main with the working tree, or with NEW; ONLY=WORD selects tests
+	@scripts/compare-results "$(or $(OLD),main)" "$(NEW)" $(ONLY)
 
 fmt: ## format the code
 	$(CARGO) fmt --all

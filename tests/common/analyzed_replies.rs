@@ -11,6 +11,7 @@ use rce_output::metrics::{self, ExpositionFormat};
 use rce_output::status::check_report;
 
 use super::samples::Samples;
+use super::scenario::transcript;
 
 /// Cluster name in the results.
 pub(crate) const CLUSTER: &str = "recorded";
@@ -27,8 +28,9 @@ pub(crate) fn analyze_replies(replies: &[Replies], naming: AddressTranslator, po
     let mut last_result = None;
     for number in 0..polls {
         let at = first.plus(interval * number);
-        last_result =
-            Some(poll_result::analyze(&setup, replies, &mut history, at, Duration::from_millis(40)));
+        let result = poll_result::analyze(&setup, replies, &mut history, at, Duration::from_millis(40));
+        transcript::add_poll(&result, &history);
+        last_result = Some(result);
     }
 
     Arc::new(last_result.unwrap())

@@ -12,6 +12,7 @@ pub(crate) mod replay;
 pub(crate) mod shifted_polls;
 pub(crate) mod step_rules;
 pub(crate) mod steps;
+pub(crate) mod transcript;
 pub(crate) mod true_metrics;
 
 use std::collections::BTreeSet;
@@ -138,6 +139,7 @@ impl Analyzer {
         self.replay = replay;
         self.history = history;
 
+        transcript::add_poll(&result, &self.history);
         assert_no_plural_after_one(&result);
         assert_causes_exist(&result);
         headlines::assert_headlines_follow_the_rules(&result);
@@ -162,6 +164,7 @@ impl Analyzer {
         let result = self.analyze(replies, &|_| (), &mut history);
         self.history = history;
 
+        transcript::add_poll(&result, &self.history);
         headlines::assert_headlines_follow_the_rules(&result);
         self.unnamed_impact.add_poll(&result);
         self.metrics.add_poll(&result);

@@ -17,6 +17,7 @@ use serde_json::Value as Json;
 use crate::common::captures;
 use crate::common::plurals::assert_singular_after_one;
 use crate::common::scenario::headlines::assert_headlines_follow_the_rules;
+use crate::common::scenario::transcript;
 
 /// The rows of a healthy cluster, with letters for ids: the primaries `a`, `b`, `c` and their replicas `d`, `e`, `f`.
 const HEALTHY: [&str; 6] = [
@@ -100,7 +101,9 @@ impl Report {
             assert_singular_after_one(line);
         }
 
-        Self { json: render_paste_json(paste)["clusters"][0].take(), text }
+        let json = render_paste_json(paste)["clusters"][0].take();
+        transcript::add_entry([("check", text.clone()), ("JSON", format!("{json:#}"))]);
+        Self { json, text }
     }
 
     fn findings(&self) -> &[Json] {
