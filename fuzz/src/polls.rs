@@ -246,7 +246,7 @@ fn presentable(result: &Arc<PollResult>) {
     }
 
     let text = check_report::render_text(std::iter::once(&**result));
-    for check_result in &result.check_results {
+    for check_result in result.problems.check_results() {
         let code = check_result.check.code;
         if !check_result.state.findings().is_empty() {
             assert!(text.contains(code), "{code} is missing in the report");

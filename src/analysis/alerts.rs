@@ -29,7 +29,7 @@ use serde::{Deserialize, Serialize};
 use rce_cluster::model::cluster_labels::ClusterLabels;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::time::MonotonicTime;
-use rce_diagnosis::checks::CheckResult;
+use rce_diagnosis::problems::Problems;
 
 pub use alert::{Alert, AlertPlace};
 pub(crate) use ending::{IncidentReference, RecordQuery};
@@ -56,22 +56,22 @@ pub(crate) struct Alerts {
     #[serde(default)]
     labels: former_labels::FormerLabels,
     #[serde(skip)]
-    problems: open_problems::ProblemTexts,
+    problem_texts: open_problems::ProblemTexts,
     #[serde(skip)]
     pub(crate) node_findings: node_findings::NodeFindings,
 }
 
 impl Alerts {
-    /// Updates the alerts with the check results of a poll. Returns the alerts that are known to be due or not due, the most urgent first.
+    /// Updates the alerts with the problems of a poll. Returns the alerts that are known to be due or not due, the most urgent first.
     /// An alert is left out while its state is undecided.
     pub(crate) fn decide(
         &mut self,
-        results: &[CheckResult],
+        problems: &Problems,
         view: &ClusterView,
         interval: Duration,
         find_record: &dyn Fn(RecordQuery<'_>) -> Option<IncidentReference>,
     ) -> Vec<Alert> {
-        let poll = description::TextSources::new(results, view, &self.limits, find_record);
+        let poll = description::TextSources::new(problems, view, &self.limits, find_record);
         let mut alerts = self.due.update(&poll, &self.carried, interval);
 
         worst_findings::mark_worst_alerts(&mut alerts, &poll);
@@ -79,9 +79,9 @@ impl Alerts {
         alerts
     }
 
-    /// Returns one problem for each firing check. The field `since` of the results must already be filled.
-    pub(crate) fn list_problems(&mut self, results: &[CheckResult], view: &ClusterView) -> Vec<OpenProblem> {
-        self.problems.update(&description::TextSources::new(results, view, &self.limits, &|_| None))
+    /// Returns one problem for each firing check.
+    pub(crate) fn list_open_problems(&mut self, problems: &Problems, view: &ClusterView) -> Vec<OpenProblem> {
+        self.problem_texts.update(&description::TextSources::new(problems, view, &self.limits, &|_| None))
     }
 
     /// Sets the cluster's labels (owner and environment) for the next call of `decide`. If they have changed, the alerts that were due are

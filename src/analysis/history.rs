@@ -24,6 +24,7 @@ use rce_cluster::parse::ParseCache;
 use rce_cluster::parse::blocked_clients::{BlockedClients, ListFailure};
 use rce_cluster::parse::slow_log::SlowLog;
 use rce_diagnosis::checks::CheckResult;
+use rce_diagnosis::problems::Problems;
 use rce_trackers::failover::ClientListResult;
 use rce_trackers::load::HotSlot;
 use rce_trackers::membership::SeparateClusters;
@@ -158,63 +159,59 @@ impl History {
     }
 
     /// Decides which alerts are due.
-    pub fn decide_alerts(&mut self, check_results: &[CheckResult], view: &ClusterView) -> Vec<Alert> {
+    pub fn decide_alerts(&mut self, problems: &Problems, view: &ClusterView) -> Vec<Alert> {
         let find_record = |query: RecordQuery<'_>| self.incidents.find_record(query);
-        self.alerts.decide(check_results, view, self.interval, &find_record)
+        self.alerts.decide(problems, view, self.interval, &find_record)
     }
 
     /// Decides which alerts of a cluster with these labels are due. Also returns those that have ended under its former labels.
     pub(crate) fn decide_labelled_alerts(
         &mut self,
-        check_results: &[CheckResult],
+        problems: &Problems,
         view: &ClusterView,
         labels: &ClusterLabels,
     ) -> (Vec<Alert>, Vec<FormerAlert>) {
         self.alerts.set_labels(labels, view.polled_at);
-        let alerts = self.decide_alerts(check_results, view);
+        let alerts = self.decide_alerts(problems, view);
         let former = self.alerts.list_former(&alerts);
         (alerts, former)
     }
 
-    pub(crate) fn list_problems(
-        &mut self,
-        check_results: &[CheckResult],
-        view: &ClusterView,
-    ) -> Vec<OpenProblem> {
-        self.alerts.list_problems(check_results, view)
+    pub(crate) fn list_open_problems(&mut self, problems: &Problems, view: &ClusterView) -> Vec<OpenProblem> {
+        self.alerts.list_open_problems(problems, view)
     }
 
-    pub(crate) fn list_node_findings(
-        &mut self,
-        check_results: &[CheckResult],
-        view: &ClusterView,
-    ) -> Vec<NodeFinding> {
-        self.alerts.node_findings.update(check_results, view)
+    pub(crate) fn list_node_findings(&mut self, problems: &Problems, view: &ClusterView) -> Vec<NodeFinding> {
+        self.alerts.node_findings.update(problems, view)
     }
 
     /// Holds back the findings about fluctuating values until several polls confirm them, and keeps those open that keep returning.
     pub(crate) fn smooth_findings(
         &mut self,
-        check_results: &mut [CheckResult],
+        observed: Problems,
         alerts: &[Alert],
         view: &ClusterView,
-    ) {
-        if !self.is_from_captures {
-            self.alerts.fluctuating.smooth(check_results, alerts, view);
+    ) -> Problems {
+        if self.is_from_captures {
+            return observed;
         }
+
+        let mut check_results = observed.into_check_results();
+        self.alerts.fluctuating.smooth(&mut check_results, alerts, view);
+        Problems::new(check_results, view)
     }
 
     /// Sets since when each finding has been open. Adds the topology changes in `summary`, and the findings that opened or
     /// closed, to the event log, and returns the log.
     pub fn record_findings(
         &mut self,
-        check_results: &mut [CheckResult],
+        problems: &mut Problems,
         summary: &HistorySummary,
         now: MonotonicTime,
     ) -> Arc<EventLog> {
         let changes = summary.topology.changes.iter().map(|event| Event::TopologyChanged(event.clone()));
         let changes = changes.chain(self.trackers.take_events());
-        for event in changes.chain(self.alerts.open.update(check_results, now)) {
+        for event in changes.chain(self.alerts.open.update(problems, now)) {
             Arc::make_mut(&mut self.event_log).push(LoggedEvent { seen_at: now, event });
         }
         Arc::clone(&self.event_log)

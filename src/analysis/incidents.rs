@@ -30,9 +30,8 @@ use crate::alerts::{Alert, IncidentReference, RecordQuery};
 use rce_cluster::model::client_failures::ClientFailures;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::ClusterView;
-use rce_cluster::model::finding::Finding;
 use rce_cluster::model::time::MonotonicTime;
-use rce_diagnosis::checks::CheckResult;
+use rce_diagnosis::problems::{OpenFinding, Problems};
 use rce_trackers::{HistorySummary, MAX_POLL_INTERVALS};
 use samples::{LOOKBACK, Samples};
 use service_totals::ServiceTotals;
@@ -58,7 +57,7 @@ const MAX_OPEN: usize = 10;
 pub(crate) struct PollFacts<'a> {
     pub(crate) view: &'a ClusterView,
     pub(crate) summary: &'a HistorySummary,
-    pub(crate) check_results: &'a [CheckResult],
+    pub(crate) problems: &'a Problems,
     pub(crate) alerts: &'a [Alert],
     pub(crate) failures: Option<ClientFailures>,
     /// What would have failed if no node had been running. It is set only if the previous poll reached no node.
@@ -68,20 +67,6 @@ pub(crate) struct PollFacts<'a> {
     pub(crate) split_brain_polls: usize,
     /// Whether the exporter has just started, so that checks may not have found their stored findings again.
     pub(crate) is_resuming: bool,
-}
-
-/// A P1 or P2 finding of the present poll.
-#[derive(Clone, Copy)]
-struct UrgentFinding<'a> {
-    result: &'a CheckResult,
-    finding: &'a Finding,
-    since: MonotonicTime,
-}
-
-impl UrgentFinding<'_> {
-    fn shares_group(&self, other: &UrgentFinding<'_>) -> bool {
-        matches!((&self.finding.group, &other.finding.group), (Some(own), Some(other)) if Arc::ptr_eq(own, other))
-    }
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -110,7 +95,8 @@ impl Incidents {
         let absence = self.find_absence(now, poll.interval);
         let elapsed = if absence.is_some() { Duration::ZERO } else { elapsed };
         let outage = self.outage_proof.add_poll(poll, elapsed);
-        let findings = list_findings(poll.check_results, |result| Incident::is_caused_by(result.severity));
+        let is_urgent = |open: &OpenFinding<'_>| Incident::is_caused_by(open.result.severity);
+        let findings = Vec::from_iter(poll.problems.list_findings().filter(is_urgent));
 
         // Peers flag a silent node after one and a half node timeouts at most.
         let max_silence = Duration::try_from_secs_f64(1.5 * poll.view.node_timeout()).unwrap_or_default();
@@ -196,7 +182,7 @@ impl Incidents {
     }
 
     /// Gives the finding `urgent` to the most closely related incident, or begins a new incident. `all` are the findings of the poll.
-    fn assign(&mut self, urgent: &UrgentFinding<'_>, all: &[UrgentFinding<'_>], poll: &PollFacts<'_>) {
+    fn assign(&mut self, urgent: &OpenFinding<'_>, all: &[OpenFinding<'_>], poll: &PollFacts<'_>) {
         let open = self.all.iter().filter(|incident| !incident.is_final);
         let is_full = open.count() >= MAX_OPEN;
         let open = self.all.iter_mut().filter(|incident| !incident.is_final);
@@ -216,7 +202,7 @@ impl Incidents {
 
     /// Moves the start of a finding's incident back to the first event that the finding sums up. That incident replaces all other incidents
     /// that had findings since then. Nothing changes if an incident of that time has had an alert.
-    fn include_first_event(&mut self, urgent: &UrgentFinding<'_>, interval: Duration) {
+    fn include_first_event(&mut self, urgent: &OpenFinding<'_>, interval: Duration) {
         let Some(at) = urgent.finding.first_event_at else { return };
         let is_later = |incident: &Incident| incident.last_seen >= at.minus(interval * 2);
         let has_alert = self.all.iter().any(|incident| is_later(incident) && incident.first_alert.is_some());
@@ -250,9 +236,10 @@ impl Incidents {
 
     /// Updates the steps that outlast P3 findings, and drops them when nothing is left to do.
     fn follow_advice(&mut self, poll: &PollFacts<'_>) {
-        let findings = list_findings(poll.check_results, |result| {
-            result.check.steps.has_follow_ups_as_advice && !Incident::is_caused_by(result.severity)
-        });
+        let findings =
+            Vec::from_iter(poll.problems.list_findings().filter(|OpenFinding { result, .. }| {
+                result.check.steps.has_follow_ups_as_advice && !Incident::is_caused_by(result.severity)
+            }));
         if let Some(first) = findings.first() {
             self.advice.get_or_insert_with(|| Arc::new(Incident::new(0, first, false, poll)));
         }
@@ -287,17 +274,4 @@ impl Incidents {
             self.all.remove(index);
         }
     }
-}
-
-fn list_findings(
-    check_results: &[CheckResult],
-    is_wanted: fn(&CheckResult) -> bool,
-) -> Vec<UrgentFinding<'_>> {
-    let mut all = Vec::new();
-    for result in check_results.iter().filter(|result| is_wanted(result)) {
-        for (finding, since) in result.state.findings().iter().zip(&result.since) {
-            all.push(UrgentFinding { result, finding, since: *since });
-        }
-    }
-    all
 }

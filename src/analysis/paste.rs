@@ -42,6 +42,7 @@ pub use parts::{Lines, ReplyKind, SkipReason, Skipped};
 use rce_cluster::model::cluster_view::{ClusterView, build_pasted_view};
 use rce_cluster::model::errors::CommandError;
 use rce_cluster::model::node_snapshot::NodeSnapshot;
+use rce_diagnosis::problems::Problems;
 use reader::TextContents;
 
 /// Maximum size of all texts together, in bytes: about 60 node tables of a cluster with 1000 nodes.
@@ -211,19 +212,18 @@ fn judge_nodes(
     let whole_tables = whole_tables.as_ref().unwrap_or(&all_tables);
 
     let mut result = analyze_all_nodes(settings, nodes, &all_tables.result.view);
-    for check_result in &mut result.check_results {
+    let mut check_results = result.problems.into_check_results();
+    for check_result in &mut check_results {
         check_result.state = decidable::restrict(check_result, &all_tables, whole_tables, nodes);
     }
-    cluster_info::add_results(&mut result.check_results, nodes);
-    voters::add_result(&mut result.check_results, nodes, report, &settings.limits);
+    cluster_info::add_results(&mut check_results, nodes);
+    voters::add_result(&mut check_results, nodes, report, &settings.limits);
     if let Some(report) = report {
         let wanted_replicas = settings.expect.replicas_per_primary.map(|wanted| wanted as usize);
-        cluster_check::add_results(&mut result.check_results, report, wanted_replicas);
+        cluster_check::add_results(&mut check_results, report, wanted_replicas);
     }
 
-    for check_result in &mut result.check_results {
-        check_result.since = vec![result.view.polled_at; check_result.state.findings().len()];
-    }
+    result.problems = Problems::new(check_results, &result.view);
     result.impact = None;
     result.notes = Vec::from_iter(addresses::note_addresses(nodes, report));
 

@@ -14,6 +14,7 @@ use crate::signals::{ClusterSignals, SignalSeries, SignalSources};
 use rce_cluster::commands::{CommandId, Replies};
 use rce_cluster::model::address::AddressTranslator;
 use rce_cluster::model::check_limits::{Expect, Limits};
+use rce_cluster::model::client_failures::ClientFailures;
 use rce_cluster::model::cluster_labels::ClusterLabels;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterSeeds, ClusterView, SeedAddress, build_view};
@@ -28,6 +29,7 @@ use rce_cluster::model::time::{MonotonicTime, OwnPause, WallClock};
 use rce_cluster::parse::{self, ParseCache};
 use rce_diagnosis::checks::failover::count_survived_failures;
 use rce_diagnosis::checks::{self, CheckResult, CheckSettings, Context, Note};
+use rce_diagnosis::problems::Problems;
 use rce_trackers::HistorySummary;
 
 /// Settings of one cluster that parsing and checks need.
@@ -66,12 +68,12 @@ pub struct PollResult {
     pub view: Arc<ClusterView>,
     /// What is known from earlier polls.
     pub history: HistorySummary,
-    /// Result of every enabled check, in the order of [`checks::CHECKS`].
-    pub check_results: Vec<CheckResult>,
+    /// The result of every enabled check, with the relations between their findings.
+    pub problems: Problems,
     /// The alerts that are known to be due or not due. An alert is left out while its state is undecided.
     pub alerts: Vec<Alert>,
     /// One problem for each firing check, causes first.
-    pub problems: Vec<OpenProblem>,
+    pub open_problems: Vec<OpenProblem>,
     /// The findings of each node, the most urgent first.
     pub node_findings: Vec<NodeFinding>,
     /// The limit of each replica's lag in bytes, by the index of the member.
@@ -139,7 +141,7 @@ impl PollResult {
         let sources = SignalSources {
             view: &self.view,
             history: &self.history,
-            check_results: &self.check_results,
+            check_results: self.problems.check_results(),
             limits: &self.limits,
             lag_limits: &self.lag_limits,
             uncovered: self.uncovered.as_ref().map(|by_reason| by_reason.iter().fold(SlotSet::new(), join)),
@@ -157,16 +159,17 @@ impl PollResult {
         let mut stale = Self::clone(self);
         stale.impact = None;
         stale.alerts.clear();
-        stale.problems.clear();
+        stale.open_problems.clear();
         stale.node_findings.clear();
         stale.former_alerts.clear();
         stale.is_unreachable_together = None;
         stale.redundancy.clear();
 
-        for check_result in &mut stale.check_results {
+        let mut check_results = stale.problems.into_check_results();
+        for check_result in &mut check_results {
             check_result.state = CheckState::Unknown("the last poll is too long ago".to_owned());
-            check_result.since.clear();
         }
+        stale.problems = Problems::new(check_results, &self.view);
         Arc::new(stale)
     }
 }
@@ -248,71 +251,93 @@ pub fn analyze_snapshots(
 
     let context = Context::new(&view, &previous, &summary, limits, expect, *interval, other_clusters)
         .with_overrides(overrides);
-    let mut check_results = checks::evaluate_all(&context, overrides);
-    add_host_names(&mut check_results, &view);
-    history.add_last_findings(&mut check_results, &view);
-
-    let lag_limits = checks::list_lag_limits(&context);
-    let redundancy = count_survived_failures(&context);
     let impact = context.cluster_impact();
-    let notes = checks::notes(&context);
-    let uncovered = checks::find_uncovered_slots(&context);
-    let has_majority = context.find_no_majority().is_none();
+    let observed = find_problems(&context, overrides, impact.as_ref(), history);
 
-    checks::group_findings(&context, &mut check_results, impact.as_ref().map(|all| &all[..]));
-    history.sort_findings(&mut check_results, view.polled_at);
-    history.add_changes(&mut check_results, &view);
+    // Alerts are decided before the smoothing, so that their holds count exactly the polls that show a problem.
+    history.add_limits(limits, expect, view.polled_at);
+    let (alerts, former_alerts) = history.decide_labelled_alerts(&observed, &view, &settings.labels);
+    let problems = history.smooth_findings(observed, &alerts, &view);
 
     let failures = checks::measure_failures(&context);
-    let is_resuming = history.is_resuming();
     let total_failures = checks::assume_total_outage(&context);
-
-    let labels = settings.labels.clone();
-    history.add_limits(&settings.limits, &settings.expect, view.polled_at);
-    let (alerts, former_alerts) = history.decide_labelled_alerts(&check_results, &view, &labels);
-    history.smooth_findings(&mut check_results, &alerts, &view);
-    summary.event_log = history.record_findings(&mut check_results, &summary, view.polled_at);
-
-    let (incidents, totals) = history.record_incidents(&PollFacts {
-        view: &view,
-        summary: &summary,
-        check_results: &check_results,
-        alerts: &alerts,
-        failures,
-        total_failures,
-        interval: *interval,
-        split_brain_polls: limits.split_brain_polls as usize,
-        is_resuming,
-    });
-    summary.service.observed = totals.observed;
-    summary.service.unserved = totals.unserved;
-
     let mut result = PollResult {
         cluster: cluster.clone(),
         interval: *interval,
-        remaining_work: history.list_remaining_work(view.polled_at),
-        problems: history.list_problems(&check_results, &view),
-        node_findings: history.list_node_findings(&check_results, &view),
-        lag_limits,
-        signal_series: SignalSeries::default(),
         limits: limits.clone(),
+        labels: settings.labels.clone(),
+        hides_command_stats: settings.hides_command_stats,
+        lag_limits: checks::list_lag_limits(&context),
+        redundancy: count_survived_failures(&context),
+        notes: checks::notes(&context),
+        uncovered: checks::find_uncovered_slots(&context),
+        has_majority: context.find_no_majority().is_none(),
         view,
         history: summary,
-        check_results,
-        alerts,
         impact,
-        uncovered,
-        has_majority,
-        redundancy,
-        notes,
-        incidents,
-        hides_command_stats: settings.hides_command_stats,
-        labels,
+        problems,
+        alerts,
         former_alerts,
+        open_problems: Vec::new(),
+        node_findings: Vec::new(),
+        incidents: Vec::new(),
+        remaining_work: Vec::new(),
+        signal_series: SignalSeries::default(),
         is_unreachable_together: None,
     };
-    result.signal_series = history.record_signals(&result.measure_signals().cluster, result.view.polled_at);
+    record_poll(&mut result, failures, total_failures, history);
     result
+}
+
+/// Runs the checks, and decides how their findings relate. `impact` is what clients notice in the whole cluster.
+fn find_problems(
+    context: &Context<'_>,
+    overrides: &BTreeMap<String, CheckSettings>,
+    impact: Option<&[Impact; Effect::EXPORTED.len()]>,
+    history: &mut History,
+) -> Problems {
+    let view = context.view;
+    let mut check_results = checks::evaluate_all(context, overrides);
+    add_host_names(&mut check_results, view);
+    history.add_last_findings(&mut check_results, view);
+
+    checks::group_findings(context, &mut check_results, impact.map(|all| &all[..]));
+    history.sort_findings(&mut check_results, view.polled_at);
+    history.add_changes(&mut check_results, view);
+    Problems::new(check_results, view)
+}
+
+/// Adds a poll to the records that outlast it, and completes `result` from them: with the ages of the findings, the events, the incidents,
+/// the texts for the dashboards and the recent signals. [`PollFacts`] describes the failures.
+fn record_poll(
+    result: &mut PollResult,
+    failures: Option<ClientFailures>,
+    total_failures: Option<ClientFailures>,
+    history: &mut History,
+) {
+    let now = result.view.polled_at;
+    let is_resuming = history.is_resuming();
+    result.history.event_log = history.record_findings(&mut result.problems, &result.history, now);
+
+    let (incidents, totals) = history.record_incidents(&PollFacts {
+        view: &result.view,
+        summary: &result.history,
+        problems: &result.problems,
+        alerts: &result.alerts,
+        failures,
+        total_failures,
+        interval: result.interval,
+        split_brain_polls: result.limits.split_brain_polls as usize,
+        is_resuming,
+    });
+    result.incidents = incidents;
+    result.remaining_work = history.list_remaining_work(now);
+    result.history.service.observed = totals.observed;
+    result.history.service.unserved = totals.unserved;
+
+    result.open_problems = history.list_open_problems(&result.problems, &result.view);
+    result.node_findings = history.list_node_findings(&result.problems, &result.view);
+    result.signal_series = history.record_signals(&result.measure_signals().cluster, now);
 }
 
 fn add_host_names(check_results: &mut [CheckResult], view: &ClusterView) {

@@ -81,7 +81,9 @@ impl UnreachableClusters {
 /// Returns whether a cluster is unreachable, and whether the alert about that is due. If that check is turned off, the cluster counts as
 /// unreachable when no node replies, because it still shows whether the exporter has a network.
 fn read_reachability(result: &PollResult) -> (bool, bool) {
-    let Some(checked) = result.check_results.iter().find(|it| it.check.alerting.needs_all_exporters) else {
+    let Some(checked) =
+        result.problems.check_results().iter().find(|it| it.check.alerting.needs_all_exporters)
+    else {
         return (!result.view.has_reply(), false);
     };
     let is_due = result.alerts.iter().any(|alert| alert.is_due && alert.check == checked.check.code);

@@ -5,7 +5,6 @@
 //! for one shard could contradict each other. While the keys of a shard may exist in one place only, the steps of other findings that can
 //! delete that copy are left out.
 
-mod causes;
 mod command_effects;
 mod command_lines;
 mod effects;
@@ -15,6 +14,7 @@ mod pods;
 mod procedures;
 mod replacements;
 mod runbooks;
+mod shown_steps;
 mod starts;
 mod step;
 mod step_list;
@@ -28,7 +28,6 @@ use crate::checks::CheckResult;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::finding::Finding;
 
-pub use causes::{Causes, RootCause};
 pub use command_lines::{Reader, write_planned_repair};
 pub use effects::{EffectKind, StepEffect};
 pub use procedures::to_anchor;
@@ -37,7 +36,7 @@ pub use step::{ShellCommand, Step, is_caution};
 pub use {
     procedures::PROCEDURES_PAGE,
     step::{LastResort, MarkedStep},
-    steps::{find_last_resort, find_marked_steps},
+    steps::find_marked_steps,
     templates::AT_THE_END,
 };
 

@@ -47,10 +47,6 @@ pub use results::client_failures::{assume_total_outage, measure_failures};
 pub use results::coverage::find_uncovered_slots;
 pub use results::evaluation::{CheckResult, evaluate_all};
 pub use results::groups::group_findings;
-pub use results::inhibition::{
-    AlertLabels, MAX_INHERITED_AGE, compares_nodes, find_group_interval, find_recovery_time,
-    list_causes_first, list_inhibiting_checks,
-};
 pub use results::notes::notes;
 pub use results::uncounted_harm::find_uncounted_harm;
 

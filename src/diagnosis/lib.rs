@@ -3,3 +3,4 @@
 pub mod advice;
 pub mod checks;
 pub mod operations;
+pub mod problems;

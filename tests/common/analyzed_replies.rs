@@ -55,8 +55,11 @@ pub(crate) fn exposition_of(replies: &[Replies]) -> String {
     let options = check_report::BriefOptions { text: Default::default(), width: 80, wraps_verdict: true };
     let brief = options.render(std::iter::once(&*result));
 
-    let with_findings =
-        result.check_results.iter().filter(|check_result| !check_result.state.findings().is_empty());
+    let with_findings = result
+        .problems
+        .check_results()
+        .iter()
+        .filter(|check_result| !check_result.state.findings().is_empty());
     for code in with_findings.map(|check_result| check_result.check.code) {
         assert!(text.contains(code), "{code} is in no report");
         assert!(json.contains(code), "{code} is in no report");

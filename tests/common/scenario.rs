@@ -29,8 +29,9 @@ use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::time::{MonotonicTime, WallClock};
 use rce_cluster::parse::blocked_clients::ListFailure;
 use rce_cluster::parse::parse_blocked_clients;
-use rce_diagnosis::advice::{self, Step};
+use rce_diagnosis::advice::{self, MarkedStep, Reader, Step};
 use rce_diagnosis::checks::CHECKS;
+use rce_diagnosis::problems::OpenFinding;
 
 use super::plurals::assert_singular_after_one;
 use super::recommended_commands::{CHANGING, HARMLESS};
@@ -227,7 +228,7 @@ pub(crate) struct CheckedPoll(pub(crate) PollResult);
 impl CheckedPoll {
     #[must_use]
     pub(crate) fn check_state(&self, code: &str) -> &CheckState {
-        let found = self.0.check_results.iter().find(|check_result| check_result.check.code == code);
+        let found = self.0.problems.find_result(code);
         &found.unwrap_or_else(|| panic!("no check {code}")).state
     }
 
@@ -237,7 +238,7 @@ impl CheckedPoll {
         steps::assert_steps_can_be_followed(&self.0);
 
         let mut lines = Vec::new();
-        for check_result in &self.0.check_results {
+        for check_result in self.0.problems.check_results() {
             for finding in check_result.state.findings() {
                 let steps = advice::find_steps(check_result, finding, &self.0.view);
                 lines.extend(steps.into_iter().flat_map(|step| step.commands).map(|command| command.line));
@@ -256,7 +257,8 @@ impl CheckedPoll {
             );
         }
 
-        let firing = self.0.check_results.iter().filter(|result| !result.state.findings().is_empty());
+        let firing =
+            self.0.problems.check_results().iter().filter(|result| !result.state.findings().is_empty());
         firing.map(|check_result| check_result.check.code).collect()
     }
 
@@ -302,23 +304,28 @@ impl CheckedPoll {
     /// The texts of the steps that pages show for the one finding of a check.
     #[must_use]
     pub(crate) fn shown_steps(&self, code: &str) -> Vec<String> {
-        let causes = advice::Causes::new(&self.0.check_results, &self.0.view);
-        let result =
-            self.0.check_results.iter().find(|result| result.check.code == code).expect("the check exists");
-        let finding = self.finding(code);
-
-        if let Some(cause) = causes.find_replacement(result, finding) {
+        if let Some(cause) = self.0.problems.find_replacement(self.open_finding(code), &self.0.view) {
             return vec![format!("See {}", cause.check.code)];
         }
 
-        causes.find_safe_steps(result, finding).into_iter().map(|marked| marked.step.text).collect()
+        self.safe_steps(code).into_iter().map(|marked| marked.step.text).collect()
+    }
+
+    /// The steps for the one finding of a check, without those that are withheld.
+    pub(crate) fn safe_steps(&self, code: &str) -> Vec<MarkedStep> {
+        self.0.problems.find_safe_steps(self.open_finding(code), &self.0.view, Reader::Person)
+    }
+
+    /// The code of the check whose steps come before those of a finding: its cause, or a guard of the last copy.
+    #[must_use]
+    pub(crate) fn preceding_check(&self, open: OpenFinding<'_>) -> Option<&'static str> {
+        let preceding = open.explained_by.or_else(|| self.0.problems.find_withholding(open, &self.0.view));
+        preceding.map(|result| result.check.code)
     }
 
     /// The commands that pages show in the steps for the one finding of a check.
     pub(crate) fn shown_commands(&self, code: &str) -> Vec<String> {
-        let causes = advice::Causes::new(&self.0.check_results, &self.0.view);
-        let result = self.0.check_results.iter().find(|it| it.check.code == code).expect("the check exists");
-        let steps = causes.find_safe_steps(result, self.finding(code)).into_iter();
+        let steps = self.safe_steps(code).into_iter();
         steps.flat_map(|it| it.step.commands).map(|it| it.line).filter(|line| !line.is_empty()).collect()
     }
 
@@ -339,9 +346,20 @@ impl CheckedPoll {
 
     /// The one finding of a code.
     pub(crate) fn finding(&self, code: &str) -> &Finding {
-        match self.findings(code) {
+        self.open_finding(code).finding
+    }
+
+    /// The findings of a check, with their relations.
+    pub(crate) fn open_findings(&self, code: &str) -> Vec<OpenFinding<'_>> {
+        let result = self.0.problems.find_result(code).unwrap_or_else(|| panic!("no check {code}"));
+        self.0.problems.list_findings_of(result.check).collect()
+    }
+
+    /// The one finding of a check, with its relations.
+    pub(crate) fn open_finding(&self, code: &str) -> OpenFinding<'_> {
+        match self.open_findings(code)[..] {
             [one] => one,
-            findings => panic!("{code} has {} findings: {:#?}", findings.len(), self.check_state(code)),
+            ref findings => panic!("{code} has {} findings: {:#?}", findings.len(), self.check_state(code)),
         }
     }
 
@@ -366,7 +384,8 @@ impl CheckedPoll {
 
 /// Fails if a finding names a check as its cause that does not exist.
 fn assert_causes_exist(result: &PollResult) {
-    let findings = result.check_results.iter().flat_map(|check_result| check_result.state.findings());
+    let findings =
+        result.problems.check_results().iter().flat_map(|check_result| check_result.state.findings());
     for cause in findings.filter_map(|finding| finding.caused_by) {
         assert!(CHECKS.iter().any(|check| check.code == cause), "no check {cause}");
     }
@@ -375,7 +394,7 @@ fn assert_causes_exist(result: &PollResult) {
 /// Fails on words such as "1 nodes" in a finding, in a note, or in the reason why a check has no result.
 fn assert_no_plural_after_one(result: &PollResult) {
     let mut findings: Vec<&Finding> = result.notes.iter().map(|note| &note.content).collect();
-    for check_result in &result.check_results {
+    for check_result in result.problems.check_results() {
         findings.extend(check_result.state.findings());
         if let CheckState::Unknown(why) | CheckState::NotApplicable(why) = &check_result.state {
             assert_singular_after_one(why);
@@ -421,8 +440,7 @@ pub(crate) fn commands(checked: &CheckedPoll, code: &str) -> Vec<String> {
 
 /// The steps for the one finding of a check.
 pub(crate) fn steps(checked: &CheckedPoll, code: &str) -> Vec<Step> {
-    let check_result =
-        checked.0.check_results.iter().find(|result| result.check.code == code).expect("the check exists");
+    let check_result = checked.0.problems.find_result(code).expect("the check exists");
     advice::find_steps(check_result, checked.finding(code), &checked.0.view)
 }
 

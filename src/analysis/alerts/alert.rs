@@ -7,7 +7,8 @@ use serde::{Deserialize, Serialize};
 use super::text_format::Message;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::finding::{Finding, Severity};
-use rce_diagnosis::checks::{AlertLabels, Check};
+use rce_diagnosis::checks::Check;
+use rce_diagnosis::problems::inhibition::AlertLabels;
 
 /// The state of one alert. An alert has no state while its problem has not lasted for long enough, or while the result of its check
 /// is unknown.

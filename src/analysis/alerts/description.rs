@@ -1,6 +1,7 @@
 //! Writes the text of an alert while its problem lasts.
 
 use std::cell::{OnceCell, RefCell};
+use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use super::alert::{Alert, AlertPlace};
@@ -12,8 +13,8 @@ use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::finding::{EvidenceValue, Finding, Placeholder};
 use rce_cluster::model::plural::format_count;
 use rce_cluster::model::time::WallTime;
-use rce_diagnosis::advice::{Causes, Step};
-use rce_diagnosis::checks::CheckResult;
+use rce_diagnosis::advice::{Reader, Step};
+use rce_diagnosis::problems::{FindingId, OpenFinding, Problems};
 
 /// The last sentence before the steps if a node is missing. The last resort itself is in no notification, because a person must
 /// decide on it.
@@ -26,53 +27,45 @@ const SENT_BEFORE: &str = "An earlier alert had the same steps.";
 type Advice = Rc<(Vec<Step>, bool)>;
 
 pub(super) struct TextSources<'a> {
-    pub(super) results: &'a [CheckResult],
+    pub(super) problems: &'a Problems,
     pub(super) view: &'a ClusterView,
-    pub(super) causes: Causes<'a>,
     limits: &'a ChangedLimits,
     find_record: &'a dyn Fn(RecordQuery<'_>) -> Option<IncidentReference>,
     /// The advice that was already computed, by finding. Hundreds of alerts can have the same steps.
-    advice: RefCell<Vec<(*const Finding, Advice)>>,
+    advice: RefCell<BTreeMap<FindingId, Advice>>,
     open: OnceCell<Vec<RootProblem>>,
 }
 
 impl<'a> TextSources<'a> {
     pub(super) fn new(
-        results: &'a [CheckResult],
+        problems: &'a Problems,
         view: &'a ClusterView,
         limits: &'a ChangedLimits,
         find_record: &'a dyn Fn(RecordQuery<'_>) -> Option<IncidentReference>,
     ) -> Self {
-        Self {
-            results,
-            view,
-            causes: Causes::new(results, view),
-            limits,
-            find_record,
-            advice: RefCell::default(),
-            open: OnceCell::new(),
-        }
+        Self { problems, view, limits, find_record, advice: RefCell::default(), open: OnceCell::new() }
     }
 
     /// Writes the text about the end of a problem that this poll does not show.
     pub(super) fn describe_end(&self, problem: &mut Problem) -> Parts {
-        problem.describe_end(self.results, self.list_open(), self.view, self.limits, self.find_record)
+        problem.describe_end(self.problems, self.list_open(), self.view, self.limits, self.find_record)
     }
 
     fn list_open(&self) -> &[RootProblem] {
-        self.open.get_or_init(|| list_root_problems(&self.causes, self.view))
+        self.open.get_or_init(|| list_root_problems(self.problems, self.view))
     }
 
-    fn find_advice(&self, result: &CheckResult, finding: &Finding) -> Advice {
-        let mut known = self.advice.borrow_mut();
-        if let Some((_, advice)) = known.iter().find(|(other, _)| std::ptr::eq(*other, finding)) {
-            return Rc::clone(advice);
+    fn find_advice(&self, open: OpenFinding<'_>) -> Advice {
+        if let Some(known) = self.advice.borrow().get(&open.id) {
+            return Rc::clone(known);
         }
-        let steps = self.causes.find_safe_steps(result, finding).into_iter().map(|marked| marked.step);
+
+        let steps = self.problems.find_safe_steps(open, self.view, Reader::Person);
         let has_last_resort =
-            self.has_missing_node(finding) && self.causes.find_last_resort(result, finding).is_some();
-        let advice = Rc::new((steps.collect(), has_last_resort));
-        known.push((finding, Rc::clone(&advice)));
+            self.has_missing_node(open.finding) && open.find_last_resort(self.view, Reader::Person).is_some();
+
+        let advice = Rc::new((steps.into_iter().map(|marked| marked.step).collect(), has_last_resort));
+        self.advice.borrow_mut().insert(open.id, Rc::clone(&advice));
         advice
     }
 
@@ -92,37 +85,34 @@ impl<'a> TextSources<'a> {
 /// The sources of one alert text: the finding of the alert (`problem`), and the finding whose steps repair it (`cause`). The cause is the
 /// root cause of the problem, or else the problem itself.
 pub(super) struct Description<'a> {
-    pub(super) problem: (&'a CheckResult, &'a Finding),
-    pub(super) cause: (&'a CheckResult, &'a Finding),
+    pub(super) problem: OpenFinding<'a>,
+    pub(super) cause: OpenFinding<'a>,
     pub(super) poll: &'a TextSources<'a>,
 }
 
 impl<'a> Description<'a> {
-    pub(super) fn new(result: &'a CheckResult, finding: &'a Finding, poll: &'a TextSources<'a>) -> Self {
-        Self { problem: (result, finding), cause: poll.causes.find_root(result, finding), poll }
+    pub(super) fn new(problem: OpenFinding<'a>, poll: &'a TextSources<'a>) -> Self {
+        Self { problem, cause: poll.problems.find_root(problem, poll.view), poll }
     }
 
     /// Whether the steps are those of another check.
     pub(super) fn has_other_cause(&self) -> bool {
-        let (own, _) = self.problem;
-        let (cause, _) = self.cause;
-        !cause.check.is(own.check)
+        !self.cause.result.check.is(self.problem.result.check)
     }
 
     /// Whether one of these `alerts` has already had the same steps. That can be the alert of the finding's group, or the alert of
     /// one of its effects in the same shard.
     pub(super) fn is_told_by(&self, alerts: &[Alert]) -> bool {
-        let (result, own) = self.problem;
+        let OpenFinding { result, finding: own, .. } = self.problem;
         let view = self.poll.view;
         let mut due = alerts.iter().filter(|alert| alert.is_due);
         if own.group.is_some() {
-            return due.any(|alert| alert.check == self.cause.0.check.code);
+            return due.any(|alert| alert.check == self.cause.result.check.code);
         }
 
         let shard = own.subject.shard_in(view);
         let in_shard = due.filter(|alert| Some(&*alert.place.shard) == shard);
-        let results =
-            in_shard.filter_map(|alert| self.poll.results.iter().find(|it| it.check.code == alert.check));
+        let results = in_shard.filter_map(|alert| self.poll.problems.find_result(alert.check));
         let mut findings = results.flat_map(|other| other.state.findings());
         findings.any(|it| it.caused_by == Some(result.check.code) && it.subject.shard_in(view) == shard)
     }
@@ -130,11 +120,11 @@ impl<'a> Description<'a> {
     /// Finds the check that warns of losing the last copy of some keys, if the steps of this text belong to that check, or if some steps
     /// are withheld because of it. Returns the code of that check, and the situation of the finding whose steps are shown.
     pub(super) fn find_guard(&self) -> Option<(&'static str, &'static str)> {
-        let (result, finding) = self.cause;
+        let OpenFinding { result, finding, .. } = self.cause;
         let guard = if finding.guards_last_copy {
             result
         } else {
-            self.poll.causes.find_withholding(result, finding)?
+            self.poll.problems.find_withholding(self.cause, self.poll.view)?
         };
         Some((guard.check.code, finding.situation))
     }
@@ -142,8 +132,8 @@ impl<'a> Description<'a> {
     /// Writes two versions of the text: the full one, and one without the deadline, whose wording changes as time passes. `is_told` is
     /// whether an earlier alert has had the same steps.
     pub(super) fn write(&self, is_told: bool) -> (Parts, Parts) {
-        let (result, finding) = self.cause;
-        let (own_result, own) = self.problem;
+        let OpenFinding { result, finding, .. } = self.cause;
+        let OpenFinding { result: own_result, finding: own, .. } = self.problem;
         if let Some(group) = &own.group
             && !result.check.is(own_result.check)
             && (is_told || result.severity < own_result.severity)
@@ -177,7 +167,7 @@ impl<'a> Description<'a> {
             &own.headline
         };
 
-        let (steps, has_last_resort) = &*self.poll.find_advice(result, finding);
+        let (steps, has_last_resort) = &*self.poll.find_advice(self.cause);
         if *has_last_resort {
             sentences.push(LAST_RESORT.to_owned());
         }
@@ -193,8 +183,8 @@ impl<'a> Description<'a> {
     /// Whether the text of the cause describes the problem itself. For example, the cause may be a check of the same value with a
     /// higher limit.
     fn is_same_problem(&self) -> bool {
-        let (own_result, own) = self.problem;
-        let (result, cause) = self.cause;
+        let OpenFinding { result: own_result, finding: own, .. } = self.problem;
+        let OpenFinding { result, finding: cause, .. } = self.cause;
         if own.group.is_some() || result.check.is(own_result.check) {
             return true;
         }
@@ -205,8 +195,8 @@ impl<'a> Description<'a> {
     /// Whether the cause is the same kind of problem on another node or with other figures. The summary of the cause is then left out,
     /// because it would read as a repetition.
     fn is_same_kind(&self) -> bool {
-        let (own_result, own) = self.problem;
-        let (result, cause) = self.cause;
+        let OpenFinding { result: own_result, finding: own, .. } = self.problem;
+        let OpenFinding { result, finding: cause, .. } = self.cause;
 
         own_result.check.steps.shares_steps_of == Some(result.check.code)
             || result.check.steps.shares_steps_of == Some(own_result.check.code)
@@ -215,13 +205,13 @@ impl<'a> Description<'a> {
 
     /// A sentence that counts the other findings of the same alert. The text of a group covers all findings of that group.
     fn describe_others(&self) -> Option<String> {
-        let (result, own) = self.problem;
+        let OpenFinding { result, finding: own, .. } = self.problem;
         let place = AlertPlace::from_finding(result.check, own, self.poll.view);
 
         let mut others = 0_usize;
-        for other in result.state.findings() {
-            let is_covered = std::ptr::eq(other, own) || (own.group.is_some() && other.group.is_some());
-            if !is_covered && AlertPlace::from_finding(result.check, other, self.poll.view) == place {
+        for other in self.poll.problems.list_findings_of(result.check) {
+            let is_covered = other.id == self.problem.id || (own.group.is_some() && other.group.is_some());
+            if !is_covered && AlertPlace::from_finding(result.check, other.finding, self.poll.view) == place {
                 others += 1;
             }
         }
@@ -232,8 +222,8 @@ impl<'a> Description<'a> {
     /// A sentence about the problems that this alert inhibits, but does not explain. Alertmanager compares only labels, so a P1 about
     /// one node also inhibits alerts about the other nodes of its shard.
     fn describe_muted(&self) -> Option<String> {
-        let (result, own) = self.problem;
-        let (cause, _) = self.cause;
+        let OpenFinding { result, finding: own, .. } = self.problem;
+        let cause = self.cause.result;
         let view = self.poll.view;
         if result.check.explains.is_empty() {
             return None;
@@ -253,7 +243,7 @@ impl<'a> Description<'a> {
     /// Writes a sentence with the date on which a forecast or an expiry is due. The summary of such a finding gives only the remaining
     /// time, which is wrong if the notification arrives late.
     fn describe_deadline(&self) -> Option<String> {
-        let (_, remaining) = self.problem.1.evidence.iter().find(|(name, _)| *name == "remaining")?;
+        let (_, remaining) = self.problem.finding.evidence.iter().find(|(name, _)| *name == "remaining")?;
         let EvidenceValue::Seconds(seconds @ 1.0..) = remaining else { return None };
         let (date, time) =
             WallTime::from_seconds(self.poll.view.wall_time().as_seconds() + seconds).to_date_and_time();

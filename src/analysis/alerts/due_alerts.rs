@@ -63,7 +63,7 @@ impl AlertTracker {
         let now = view.polled_at;
         let step = interval + interval / 2 + view.duration;
 
-        self.reported_nodes.start_poll(poll.results, now);
+        self.reported_nodes.start_poll(poll.problems.check_results(), now);
         let is_blind = !view.has_reply();
         let mut outcomes = Vec::with_capacity(CHECKS.len());
         for check in CHECKS {
@@ -96,7 +96,7 @@ impl AlertTracker {
         step: Duration,
     ) -> Outcome<'a> {
         let now = poll.view.polled_at;
-        let result = poll.results.iter().find(|result| result.check.is(check));
+        let result = poll.problems.find_result(check.code);
 
         let tracked = self.checks.entry(Cow::from(check.code)).or_insert_with(|| CheckAlerts::new(now));
         let hold = Hold::new(check, result);
@@ -123,7 +123,7 @@ impl AlertTracker {
             return Outcome::Undecided;
         }
 
-        let mut places = group_by_place(result, carried, poll.view);
+        let mut places = group_by_place(poll.problems.list_findings_of(check), carried, poll.view);
         tracked.remove_outdated(&mut places);
         tracked.count_problems(hold, &places, now, step);
         Outcome::Decided(result, places)
@@ -144,10 +144,10 @@ impl AlertTracker {
         tracked.decide(result, places, &self.reported_nodes, now);
 
         if result.check.causes.reports_failed_nodes {
-            for (place, finding) in &places.findings {
+            for (place, open) in &places.findings {
                 let is_due = tracked.due.contains_key(&(result.severity, place.clone()));
                 // The alert covers the node until the next poll, because a failover that ends the finding is seen only then.
-                self.reported_nodes.add(finding, is_due.then(|| now.plus(step)));
+                self.reported_nodes.add(open.finding, is_due.then(|| now.plus(step)));
             }
         }
     }

@@ -14,7 +14,8 @@ use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::finding::{Finding, NodeGroup, Severity, Subject};
 use rce_cluster::model::formats::join_first;
 use rce_cluster::model::time::MonotonicTime;
-use rce_diagnosis::checks::{Check, CheckResult};
+use rce_diagnosis::checks::Check;
+use rce_diagnosis::problems::Problems;
 
 /// The first words of the text about an end: this constant if the replies show the end, and the next constant if they do not.
 const ENDED: &str = "Ended at ";
@@ -106,14 +107,13 @@ impl Problem {
     /// Writes the text about the end. `open` has the P1 and P2 problems of this poll.
     pub(super) fn describe_end(
         &mut self,
-        results: &[CheckResult],
+        problems: &Problems,
         open: &[RootProblem],
         view: &ClusterView,
         limits: &ChangedLimits,
         find_record: &dyn Fn(RecordQuery<'_>) -> Option<IncidentReference>,
     ) -> Parts {
-        let own = results.iter().filter(|result| result.check.is(self.check));
-        let findings = Vec::from_iter(own.flat_map(|result| result.state.findings()));
+        let findings = Vec::from_iter(problems.list_findings_of(self.check).map(|own| own.finding));
         // A finding about the same nodes may be this problem in another place, because the name of a shard can change.
         let has_moved =
             findings.iter().any(|it| it.list_members(view).any(|node| self.nodes.contains(&node.id)));

@@ -1,8 +1,9 @@
 //! The findings of each node, for the dashboards. A finding about several nodes, such as a split brain, is listed for each of them.
 
 use std::collections::BTreeMap;
-use std::iter::zip;
 use std::sync::Arc;
+
+use itertools::Itertools;
 
 use super::open_problems::NEW_FOR;
 use super::text::{MAX_AGE, MIN_TIME};
@@ -10,8 +11,7 @@ use super::text_format::Parts;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::finding::{Finding, Severity};
 use rce_cluster::model::time::MonotonicTime;
-use rce_diagnosis::advice::Causes;
-use rce_diagnosis::checks::CheckResult;
+use rce_diagnosis::problems::{OpenFinding, Problems};
 
 /// Maximum number of rows that show the headline of their finding. It is limited because each change of a headline makes a new series.
 /// Beyond the limit, a node gets only one row, for its most urgent finding, with the fixed summary of the check.
@@ -40,33 +40,18 @@ struct CachedHeadline {
     compared_at: MonotonicTime,
 }
 
-#[derive(Clone, Copy)]
-struct OpenFinding<'a> {
-    result: &'a CheckResult,
-    finding: &'a Finding,
-    since: MonotonicTime,
-}
-
-impl OpenFinding<'_> {
-    /// Whether a node needs no row for this finding if it has a row for `other`. That is so if both findings are of the same check, or have
-    /// the same headline. Two checks of one value with different limits have the same headline.
-    fn is_covered_by(&self, other: &Self) -> bool {
-        self.result.check.is(other.result.check) || self.finding.headline == other.finding.headline
-    }
-}
-
 impl NodeFindings {
     /// Returns one row for each node and each check that fires for it.
-    pub(crate) fn update(&mut self, results: &[CheckResult], view: &ClusterView) -> Vec<NodeFinding> {
+    pub(crate) fn update(&mut self, problems: &Problems, view: &ClusterView) -> Vec<NodeFinding> {
         let mut rows = Vec::new();
         let mut listed_by_node: BTreeMap<&str, Vec<OpenFinding<'_>>> = BTreeMap::new();
 
-        for open in list_by_urgency(results, view) {
+        for open in problems.list_findings().sorted_by_key(OpenFinding::rank_causes_first) {
             let check = open.result.check;
             for node in list_nodes(open.finding, view) {
                 let listed = listed_by_node.entry(&node.label).or_default();
                 let is_full = rows.len() >= MAX_HEADLINES;
-                if (is_full && !listed.is_empty()) || listed.iter().any(|other| open.is_covered_by(other)) {
+                if (is_full && !listed.is_empty()) || listed.iter().any(|other| is_covered_by(&open, other)) {
                     continue;
                 }
                 listed.push(open);
@@ -116,21 +101,10 @@ impl NodeFindings {
     }
 }
 
-/// All findings by priority. Within a priority, causes come before consequences.
-fn list_by_urgency<'a>(results: &'a [CheckResult], view: &'a ClusterView) -> Vec<OpenFinding<'a>> {
-    let mut all = Vec::new();
-    for result in results {
-        for (finding, since) in zip(result.state.findings(), &result.since) {
-            all.push(OpenFinding { result, finding, since: *since });
-        }
-    }
-
-    let causes = Causes::new(results, view);
-    all.sort_by_cached_key(|open| {
-        let is_consequence = causes.find_explanation(open.result, open.finding).is_some();
-        (open.result.severity, is_consequence, open.result.rank())
-    });
-    all
+/// Whether a node needs no row for `open` if it has a row for `other`. That is so if both findings are of the same check, or have the same
+/// headline. Two checks of one value with different limits have the same headline.
+fn is_covered_by(open: &OpenFinding<'_>, other: &OpenFinding<'_>) -> bool {
+    open.result.check.is(other.result.check) || open.finding.headline == other.finding.headline
 }
 
 /// Lists the nodes that get a row for a finding: those that it names, or else those of its shard. The finding that represents a group is

@@ -9,7 +9,8 @@ use serde::{Deserialize, Serialize};
 use rce_cluster::model::event_log::{CloseReason, Event};
 use rce_cluster::model::finding::{CheckState, Severity, Subject};
 use rce_cluster::model::time::MonotonicTime;
-use rce_diagnosis::checks::{CheckResult, find_check};
+use rce_diagnosis::checks::find_check;
+use rce_diagnosis::problems::{OpenFinding, Problems};
 
 /// Number of polls after a start in which findings from the state file stay open unseen. Checks need that many polls to find them again.
 const POLLS_TO_CONFIRM: u32 = 3;
@@ -33,33 +34,30 @@ pub(crate) struct FindingTracker {
 
 impl FindingTracker {
     /// Sets since when each finding has been open. Returns an event for each finding that opened or closed.
-    pub(crate) fn update(&mut self, check_results: &mut [CheckResult], now: MonotonicTime) -> Vec<Event> {
+    pub(crate) fn update(&mut self, problems: &mut Problems, now: MonotonicTime) -> Vec<Event> {
         let mut events = Vec::new();
         let mut previous = std::mem::take(&mut self.open);
 
-        for result in &mut *check_results {
+        let mut opened_at = Vec::new();
+        for OpenFinding { id, result, finding, .. } in problems.list_findings() {
             let check = result.check.code;
             let severity = result.severity;
-            for finding in result.state.findings() {
-                let key = (check.into(), finding.subject.key());
-                self.open.extend(previous.remove_entry(&key));
+            let key = (check.into(), finding.subject.key());
+            self.open.extend(previous.remove_entry(&key));
 
-                let open = match self.open.entry(key) {
-                    Entry::Occupied(known) => known.into_mut(),
-                    Entry::Vacant(new) => {
-                        let subject = finding.subject.clone();
-                        let summary = finding.summary.clone();
-                        events.push(Event::FindingOpened {
-                            check,
-                            severity,
-                            subject: subject.clone(),
-                            summary,
-                        });
-                        new.insert(TrackedFinding { since: now, severity, subject })
-                    }
-                };
-                result.since.push(open.since);
-            }
+            let open = match self.open.entry(key) {
+                Entry::Occupied(known) => known.into_mut(),
+                Entry::Vacant(new) => {
+                    let subject = finding.subject.clone();
+                    let summary = finding.summary.clone();
+                    events.push(Event::FindingOpened { check, severity, subject: subject.clone(), summary });
+                    new.insert(TrackedFinding { since: now, severity, subject })
+                }
+            };
+            opened_at.push((id, open.since));
+        }
+        for (id, since) in opened_at {
+            problems.set_since(id, since);
         }
 
         if self.polls_to_confirm > 0 {
@@ -70,7 +68,7 @@ impl FindingTracker {
         for ((code, _), closed) in previous {
             let Some(check) = find_check(&code).map(|check| check.code) else { continue };
             let TrackedFinding { since, severity, subject } = closed;
-            let reason = close_reason(check_results, check);
+            let reason = close_reason(problems, check);
             events.push(Event::FindingClosed { check, severity, subject, since, reason });
         }
         events
@@ -87,9 +85,8 @@ impl FindingTracker {
 }
 
 /// Why the findings of a check have closed.
-fn close_reason(check_results: &[CheckResult], check: &str) -> CloseReason {
-    let result = check_results.iter().find(|result| result.check.code == check);
-    match result.map(|result| &result.state) {
+fn close_reason(problems: &Problems, check: &str) -> CloseReason {
+    match problems.find_result(check).map(|result| &result.state) {
         Some(CheckState::Clear | CheckState::Firing(_)) => CloseReason::Clear,
         Some(CheckState::Unknown(_)) => CloseReason::Unknown,
         Some(CheckState::NotApplicable(_)) => CloseReason::NotApplicable,

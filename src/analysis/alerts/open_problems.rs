@@ -9,10 +9,10 @@ use std::time::Duration;
 use super::description::{Description, TextSources};
 use super::text::{MAX_AGE, MIN_TIME};
 use super::text_format::{Message, Parts};
-use rce_cluster::model::finding::{Finding, Severity};
+use rce_cluster::model::finding::Severity;
 use rce_cluster::model::time::MonotonicTime;
 use rce_diagnosis::advice::Step;
-use rce_diagnosis::checks::CheckResult;
+use rce_diagnosis::problems::OpenFinding;
 
 /// For how long after the start of a problem its text is rewritten even if only its numbers have changed. The first numbers are only just
 /// beyond their limits, and would understate the problem.
@@ -58,12 +58,12 @@ impl ProblemTexts {
     /// Returns the problems in the order of the status page: the worst cause, its consequences, and then the next cause.
     pub(super) fn update(&mut self, poll: &TextSources<'_>) -> Vec<OpenProblem> {
         let mut problems = Vec::new();
-        for (cause, number) in poll.causes.group().into_iter().zip(1..) {
+        for (cause, number) in poll.problems.list_root_causes().into_iter().zip(1..) {
             for (index, result) in once(cause.check_result).chain(cause.consequences).enumerate() {
-                let worst = poll.causes.find_worst(result).map(|(finding, _)| finding);
-                let Some(finding) = worst.or(result.state.findings().first()) else { continue };
+                let findings = poll.problems.list_consequences_last(result.check);
+                let Some(worst) = findings.first() else { continue };
 
-                let since = result.since.iter().copied().min().unwrap_or(poll.view.polled_at);
+                let since = findings.iter().map(|open| open.since).fold(worst.since, MonotonicTime::min);
                 problems.push(OpenProblem {
                     check: result.check.code,
                     severity: result.severity,
@@ -72,13 +72,13 @@ impl ProblemTexts {
                     } else {
                         format!("{number:02}.{index:02}")
                     },
-                    node: if let [node] = &finding.subject.nodes[..] {
+                    node: if let [node] = &worst.finding.subject.nodes[..] {
                         Arc::clone(node)
                     } else {
                         Arc::default()
                     },
                     since,
-                    message: self.renew(result, finding, since, poll),
+                    message: self.renew(*worst, since, poll),
                 });
             }
         }
@@ -87,16 +87,15 @@ impl ProblemTexts {
 
     fn renew(
         &mut self,
-        result: &CheckResult,
-        finding: &Finding,
+        worst: OpenFinding<'_>,
         since: MonotonicTime,
         poll: &TextSources<'_>,
     ) -> Arc<Message> {
+        let OpenFinding { result, finding, .. } = worst;
         let code = result.check.code;
         let now = poll.view.polled_at;
-        let description = Description::new(result, finding, poll);
-        let (cause_result, cause_finding) = description.cause;
-        let cause = cause_result.check.code;
+        let description = Description::new(worst, poll);
+        let cause = description.cause.result.check.code;
         let topic = Topic {
             subject: finding.subject.key(),
             situation: finding.situation,
@@ -109,13 +108,14 @@ impl ProblemTexts {
             return Arc::clone(&known.message);
         }
 
-        let parts = if poll.causes.find_explanation(result, finding).is_none() || cause == code {
-            let others = poll.causes.find_worst(result).map_or(0, |(_, others)| others);
+        let parts = if !worst.is_consequence() || cause == code {
+            let unexplained = poll.problems.list_findings_of(result.check).filter(|it| !it.is_consequence());
+            let others = unexplained.count().saturating_sub(1);
             let (_, timeless) = description.write(false);
             timeless.with_others(others)
         } else {
             // A check of the same value with a lower limit has the same headline as its cause. Its title is shown instead.
-            let is_repeated = finding.headline == cause_finding.headline;
+            let is_repeated = finding.headline == description.cause.finding.headline;
             let summary = if is_repeated {
                 &(result.check.write_title(finding, poll.view) + ".")
             } else {

@@ -4,8 +4,8 @@ use super::alert::AlertPlace;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::finding::{Severity, Subject};
 use rce_cluster::model::formats::join_first;
-use rce_diagnosis::advice::Causes;
 use rce_diagnosis::checks::Check;
+use rce_diagnosis::problems::{OpenFinding, Problems};
 
 /// The most problems that a sentence names.
 const MAX_NAMED: usize = 2;
@@ -19,14 +19,14 @@ pub(super) struct RootProblem {
 }
 
 /// Lists the problems, worst first.
-pub(super) fn list_root_problems(causes: &Causes<'_>, view: &ClusterView) -> Vec<RootProblem> {
-    let mut problems = Vec::new();
-    for (result, finding) in causes.list_problems() {
+pub(super) fn list_root_problems(problems: &Problems, view: &ClusterView) -> Vec<RootProblem> {
+    let mut roots = Vec::new();
+    for OpenFinding { result, finding, .. } in problems.list_unexplained() {
         if result.severity == Severity::P3 {
             continue;
         }
 
-        problems.push(RootProblem {
+        roots.push(RootProblem {
             check: result.check,
             severity: result.severity,
             subject: finding.subject.clone(),
@@ -34,7 +34,7 @@ pub(super) fn list_root_problems(causes: &Causes<'_>, view: &ClusterView) -> Vec
             title: result.check.write_title_of_group(finding, view),
         });
     }
-    problems
+    roots
 }
 
 /// Names problems with their priorities, as in `P2 Failed node (10.0.0.6:6379)`. The text is empty if there are none.

@@ -8,6 +8,7 @@ use super::ending::Problem;
 use super::text_format::{Message, Parts};
 use rce_cluster::model::finding::Severity;
 use rce_cluster::model::time::MonotonicTime;
+use rce_diagnosis::problems::OpenFinding;
 
 /// Shortest time between two changes of a text while its problem lasts.
 pub(super) const MIN_TIME: Duration = Duration::from_secs(60);
@@ -53,7 +54,7 @@ impl AlertText {
     pub(super) fn new(description: &Description<'_>, is_told: bool) -> Self {
         let (shown, parts) = description.write(is_told);
         let view = description.poll.view;
-        let (result, finding) = description.problem;
+        let OpenFinding { result, finding, .. } = description.problem;
 
         Self {
             alarm: Some(shown.to_message()),
@@ -88,7 +89,7 @@ impl AlertText {
     ///
     /// A text with the steps of a cause is written again as soon as no cause is left, because the alert is then sent with that text.
     pub(super) fn renew(&mut self, description: &Description<'_>) {
-        let (result, finding) = description.problem;
+        let OpenFinding { result, finding, .. } = description.problem;
         let now = description.poll.view.polled_at;
         self.problem.follow(finding, description.poll.view);
         self.has_returned |= self.end.is_some();

@@ -84,7 +84,7 @@ fn settle_first(findings: &mut [Finding], previous: Option<Worst>, now: Monotoni
 /// Sets `is_worst` in the message of the worst due alert of each check. A finding that another finding explains is chosen last, because its
 /// alert may be inhibited.
 pub(super) fn mark_worst_alerts(alerts: &mut [Alert], poll: &TextSources<'_>) {
-    for result in poll.results {
+    for result in poll.problems.check_results() {
         let mut messages = BTreeMap::new();
         for alert in alerts.iter_mut().filter(|alert| alert.is_due && alert.check == result.check.code) {
             if let Some(message) = &mut alert.message {
@@ -95,9 +95,8 @@ pub(super) fn mark_worst_alerts(alerts: &mut [Alert], poll: &TextSources<'_>) {
             continue;
         }
 
-        let (unexplained, explained) = poll.causes.separate_consequences(result);
-        for index in unexplained.into_iter().chain(explained) {
-            let place = AlertPlace::from_finding(result.check, &result.state.findings()[index], poll.view);
+        for open in poll.problems.list_consequences_last(result.check) {
+            let place = AlertPlace::from_finding(result.check, open.finding, poll.view);
             if let Some(message) = messages.get_mut(&place) {
                 Arc::make_mut(message).is_worst = true;
                 break;

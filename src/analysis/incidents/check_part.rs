@@ -5,13 +5,13 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::PollFacts;
 use super::harm::Period;
-use super::{PollFacts, UrgentFinding};
 use crate::alerts::AlertPlace;
-use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::finding::Severity;
 use rce_cluster::model::plural::format_count;
 use rce_cluster::model::time::MonotonicTime;
+use rce_diagnosis::problems::OpenFinding;
 
 /// Age after which the findings of a check count as old. New findings of other checks do not join an incident because of old findings.
 const MAX_JOINING_AGE: Duration = Duration::from_secs(3600);
@@ -37,7 +37,7 @@ pub(super) struct CheckPart {
 
 impl CheckPart {
     /// Creates the part for the first finding of a check. The caller must still add that finding.
-    pub(super) fn new(first: &UrgentFinding<'_>) -> Self {
+    pub(super) fn new(first: &OpenFinding<'_>) -> Self {
         let severity = first.result.severity;
         let seen = Period { from: first.since, until: first.since };
         Self {
@@ -51,10 +51,12 @@ impl CheckPart {
     }
 
     /// Adds a finding, with the others that its check has opened in the same poll.
-    pub(super) fn add(&mut self, urgent: &UrgentFinding<'_>, view: &ClusterView) {
+    pub(super) fn add(&mut self, urgent: &OpenFinding<'_>, poll: &PollFacts<'_>) {
         self.open.push(urgent.since);
-        let findings = urgent.result.state.findings().iter().zip(&urgent.result.since);
-        for (finding, _) in findings.filter(|(_, since)| **since == urgent.since) {
+
+        let view = poll.view;
+        let findings = poll.problems.list_findings_of(urgent.result.check);
+        for OpenFinding { finding, .. } in findings.filter(|open| open.since == urgent.since) {
             let shard = if self.shards.len() < MAX_SHARDS { finding.subject.shard_in(view) } else { None };
             self.shards.insert(shard.unwrap_or_default().into());
         }
@@ -78,7 +80,7 @@ impl CheckPart {
     /// text.
     pub(super) fn follow(
         &mut self,
-        present: &[&UrgentFinding<'_>],
+        present: &[&OpenFinding<'_>],
         poll: &PollFacts<'_>,
     ) -> Vec<(MonotonicTime, &'static str, String)> {
         let now = poll.view.polled_at;
@@ -117,7 +119,7 @@ impl CheckPart {
     }
 }
 
-fn has_due_alert(urgent: &UrgentFinding<'_>, poll: &PollFacts<'_>) -> bool {
+fn has_due_alert(urgent: &OpenFinding<'_>, poll: &PollFacts<'_>) -> bool {
     let check = urgent.result.check;
     let mut due = poll.alerts.iter().filter(|alert| alert.is_due && alert.is_planned != Some(true));
     due.any(|alert| {

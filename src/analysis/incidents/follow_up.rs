@@ -2,11 +2,11 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::UrgentFinding;
 use super::timeline::shorten;
 use rce_cluster::model::control_characters::replace_control_characters;
 use rce_cluster::model::time::MonotonicTime;
 use rce_diagnosis::advice::{self, EffectKind, MarkedStep, StepEffect};
+use rce_diagnosis::problems::OpenFinding;
 
 /// The most bytes that the commands of one step may take.
 const MAX_COMMAND_BYTES: usize = 10_000;
@@ -36,7 +36,7 @@ pub struct FollowUp {
 impl FollowUp {
     /// Converts a step of a finding to its stored form. If its commands are too long, all are left out, because running only some of them
     /// can do harm.
-    pub(super) fn new(urgent: &UrgentFinding<'_>, marked: &MarkedStep, at: MonotonicTime) -> Self {
+    pub(super) fn new(urgent: &OpenFinding<'_>, marked: &MarkedStep, at: MonotonicTime) -> Self {
         let step = &marked.step;
         let mut text = shorten(&advice::to_plain_text(&step.text).replace('`', "")).into_string();
         if let Some(caution) = step.commands.iter().find(|command| advice::is_caution(&command.comment)) {

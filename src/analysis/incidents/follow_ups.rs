@@ -10,13 +10,14 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::PollFacts;
 use super::follow_up::FollowUp;
-use super::{PollFacts, UrgentFinding};
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::time::MonotonicTime;
 use rce_cluster::shard;
-use rce_diagnosis::advice::{Causes, EffectKind, MarkedStep};
+use rce_diagnosis::advice::{EffectKind, MarkedStep, Reader};
+use rce_diagnosis::problems::OpenFinding;
 
 /// Maximum number of steps in the record of an incident, and of findings whose steps are read in one poll.
 const MAX_STEPS: usize = 12;
@@ -94,14 +95,12 @@ impl FollowUps {
     /// Updates the steps from the incident's `own` findings in a poll, and from the replies of the servers.
     pub(super) fn update(
         &mut self,
-        own: &[UrgentFinding<'_>],
+        own: &[OpenFinding<'_>],
         poll: &PollFacts<'_>,
         started_at: MonotonicTime,
     ) {
         let now = poll.view.polled_at;
-        let causes = Causes::new(poll.check_results, poll.view);
-        let shown =
-            own.iter().filter(|urgent| causes.find_explanation(urgent.result, urgent.finding).is_none());
+        let shown = own.iter().filter(|urgent| !urgent.is_consequence());
         let shown = Vec::from_iter(shown.take(MAX_STEPS));
 
         let situations = Vec::from_iter(shown.iter().map(|it| [it.result.check.code, it.finding.situation]));
@@ -112,7 +111,7 @@ impl FollowUps {
         let is_waiting = self.offered.iter().any(|step| now < step.at.plus(RENEWAL_TIME));
         if !poll.is_resuming && (!is_read || is_waiting) {
             self.reading = Some((now, situations));
-            self.read_lists(&shown, &causes, poll);
+            self.read_lists(&shown, poll);
         }
 
         self.follow_servers(poll, started_at);
@@ -120,7 +119,7 @@ impl FollowUps {
 
     /// Reads the steps of the `shown` findings. Keeps the steps that were shown for long enough, and marks as due those that no
     /// finding has any more.
-    fn read_lists(&mut self, shown: &[&UrgentFinding<'_>], causes: &Causes<'_>, poll: &PollFacts<'_>) {
+    fn read_lists(&mut self, shown: &[&OpenFinding<'_>], poll: &PollFacts<'_>) {
         let view = poll.view;
         let now = poll.view.polled_at;
         let mut offered = Vec::new();
@@ -128,7 +127,7 @@ impl FollowUps {
         let min_age = MIN_TIME_SHOWN.saturating_sub(poll.interval);
 
         for urgent in shown {
-            let list = causes.find_safe_steps(urgent.result, urgent.finding);
+            let list = poll.problems.find_safe_steps(**urgent, view, Reader::Person);
             let is_begun =
                 list.iter().any(|it| it.effect.kind == EffectKind::Hold && it.effect.is_shown(view));
             let mut lasting = Vec::new();
@@ -168,7 +167,7 @@ impl FollowUps {
     /// They replace earlier preparations for these primaries.
     fn replace_preparations(
         &mut self,
-        urgent: &UrgentFinding<'_>,
+        urgent: &OpenFinding<'_>,
         list: &[MarkedStep],
         lasting: &[FollowUp],
         view: &ClusterView,

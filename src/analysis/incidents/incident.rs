@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::PollFacts;
 use super::chart::Chart;
 use super::check_part::CheckPart;
 use super::follow_ups::FollowUps;
@@ -12,10 +13,10 @@ use super::harm::{Harm, Period};
 use super::samples::{LOOKBACK, Sample, Samples};
 use super::timeline::{Entry, Timeline, shorten};
 use super::total_outage::TotalOutage;
-use super::{PollFacts, UrgentFinding};
 use rce_cluster::model::cluster_view::has_kept_running;
 use rce_cluster::model::finding::{Change, Severity};
 use rce_cluster::model::time::MonotonicTime;
+use rce_diagnosis::problems::OpenFinding;
 use rce_trackers::MAX_POLL_INTERVALS;
 
 /// How long after the last finding of an incident a new finding still belongs to it, if the incident has had an alert.
@@ -135,12 +136,7 @@ pub struct Incident {
 }
 
 impl Incident {
-    pub(super) fn new(
-        id: u64,
-        first: &UrgentFinding<'_>,
-        is_start_known: bool,
-        poll: &PollFacts<'_>,
-    ) -> Self {
+    pub(super) fn new(id: u64, first: &OpenFinding<'_>, is_start_known: bool, poll: &PollFacts<'_>) -> Self {
         let check = first.result.check.code.into();
         let summary = shorten(&first.finding.summary);
         let mut incident = Self {
@@ -191,20 +187,20 @@ impl Incident {
         severity <= Severity::P2
     }
 
-    pub(super) fn has(&self, urgent: &UrgentFinding<'_>) -> bool {
+    pub(super) fn has(&self, urgent: &OpenFinding<'_>) -> bool {
         self.parts.get(urgent.result.check.code).is_some_and(|part| part.open.contains(&urgent.since))
     }
 
-    pub(super) fn add_finding(&mut self, urgent: &UrgentFinding<'_>, poll: &PollFacts<'_>) {
+    pub(super) fn add_finding(&mut self, urgent: &OpenFinding<'_>, poll: &PollFacts<'_>) {
         let part =
             self.parts.entry(urgent.result.check.code.into()).or_insert_with(|| CheckPart::new(urgent));
-        part.add(urgent, poll.view);
+        part.add(urgent, poll);
     }
 
     /// Updates the timeline, the priority and the end of the incident from its own findings in a poll, and from their alerts.
     pub(super) fn follow_findings(
         &mut self,
-        findings: &[UrgentFinding<'_>],
+        findings: &[OpenFinding<'_>],
         absence: Option<Period>,
         poll: &PollFacts<'_>,
     ) {
@@ -362,7 +358,7 @@ impl Incident {
     }
 
     /// Updates the title, the steps, the events and the end of the incident. Call it after the failures of the poll are counted.
-    pub(super) fn finish_poll(&mut self, findings: &[UrgentFinding<'_>], poll: &PollFacts<'_>) {
+    pub(super) fn finish_poll(&mut self, findings: &[OpenFinding<'_>], poll: &PollFacts<'_>) {
         let now = poll.view.polled_at;
         let own = self.select_own(findings);
         self.update_worst_moment(&own, poll);
@@ -413,7 +409,7 @@ impl Incident {
         self.parts.values().any(|part| !part.open.is_empty() && part.is_young(now))
     }
 
-    fn select_own<'a>(&self, findings: &[UrgentFinding<'a>]) -> Vec<UrgentFinding<'a>> {
+    fn select_own<'a>(&self, findings: &[OpenFinding<'a>]) -> Vec<OpenFinding<'a>> {
         findings.iter().copied().filter(|urgent| self.has(urgent)).collect()
     }
 

@@ -4,15 +4,16 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::PollFacts;
 use super::check_part::CheckPart;
 use super::incident::{Incident, MAX_EVENTS};
 use super::timeline::Entry;
-use super::{PollFacts, UrgentFinding};
 use crate::alerts::RecordQuery;
 use rce_cluster::model::cluster_view::Member;
 use rce_cluster::model::finding::Severity;
 use rce_cluster::model::time::MonotonicTime;
 use rce_diagnosis::checks::{Check, CheckResult, find_check};
+use rce_diagnosis::problems::OpenFinding;
 
 /// The longest time between two events that count as one moment. Checks notice the same fault after different times.
 const SAME_TIME: Duration = Duration::from_secs(45);
@@ -36,8 +37,8 @@ impl Incident {
     /// Finds how a new finding is related to this incident, if at all. `all` are the findings of the poll.
     pub(super) fn find_relation(
         &self,
-        new: &UrgentFinding<'_>,
-        all: &[UrgentFinding<'_>],
+        new: &OpenFinding<'_>,
+        all: &[OpenFinding<'_>],
         poll: &PollFacts<'_>,
     ) -> Option<Relation> {
         let now = poll.view.polled_at;
@@ -58,13 +59,13 @@ impl Incident {
             .max()
     }
 
-    fn has_young(&self, urgent: &UrgentFinding<'_>, now: MonotonicTime) -> bool {
+    fn has_young(&self, urgent: &OpenFinding<'_>, now: MonotonicTime) -> bool {
         self.has(urgent) && self.parts.get(urgent.result.check.code).is_some_and(|part| part.is_young(now))
     }
 
     fn relate_by_harm(
         &self,
-        new: &UrgentFinding<'_>,
+        new: &OpenFinding<'_>,
         check: &Check,
         part: &CheckPart,
         poll: &PollFacts<'_>,
@@ -76,7 +77,7 @@ impl Incident {
     }
 
     /// Moves a finding to the incident `home`, together with the other findings that its check opened in the same poll.
-    fn move_finding(&mut self, urgent: &UrgentFinding<'_>, home: &mut Self, poll: &PollFacts<'_>) {
+    fn move_finding(&mut self, urgent: &OpenFinding<'_>, home: &mut Self, poll: &PollFacts<'_>) {
         let CheckResult { check, severity, .. } = urgent.result;
         let Some(part) = self.parts.get_mut(check.code) else { return };
         part.open.retain(|since| *since != urgent.since);
@@ -119,7 +120,7 @@ impl Incident {
 
 /// Whether a new finding harms clients now. A finding about a missing owner counts, too, because it comes before any finding that
 /// reports the harm.
-fn is_harmful_now(new: &UrgentFinding<'_>, poll: &PollFacts<'_>) -> bool {
+fn is_harmful_now(new: &OpenFinding<'_>, poll: &PollFacts<'_>) -> bool {
     let check = new.result.check;
     let shard = new.finding.subject.shard_in(poll.view);
     let is_missing = |owner: &Member| shard.is_none_or(|shard| *shard == *owner.shard) && !owner.is_up();
@@ -127,7 +128,7 @@ fn is_harmful_now(new: &UrgentFinding<'_>, poll: &PollFacts<'_>) -> bool {
 }
 
 fn relate_by_cause(
-    new: &UrgentFinding<'_>,
+    new: &OpenFinding<'_>,
     check: &Check,
     part: &CheckPart,
     poll: &PollFacts<'_>,
@@ -135,7 +136,8 @@ fn relate_by_cause(
     let now = poll.view.polled_at;
     let own = new.result.check;
     let is_in_shard = part.concerns(new.finding.subject.shard_in(poll.view).unwrap_or_default());
-    if own.is(check) && is_in_shard && !new.result.since.iter().any(|since| part.open.contains(since)) {
+    let mut of_own_check = poll.problems.list_findings_of(own);
+    if own.is(check) && is_in_shard && !of_own_check.any(|open| part.open.contains(&open.since)) {
         return Some(Relation::Problem);
     }
 
@@ -147,11 +149,7 @@ fn relate_by_cause(
     let is_outage = |check: &Check, severity| check.follows_absences() || severity == Severity::P1;
     let are_outages = is_outage(own, new.result.severity) && is_outage(check, part.severity);
     let has_missing_node = check.causes.reports_failed_nodes || own.causes.reports_failed_nodes;
-    let is_linked = own.is(check)
-        || own.explains.contains(&check.code)
-        || check.explains.contains(&own.code)
-        || new.finding.caused_by == Some(check.code)
-        || (are_outages && has_missing_node);
+    let is_linked = own.is(check) || new.is_linked_to(check) || (are_outages && has_missing_node);
     if is_linked && is_in_shard {
         return Some(Relation::Problem);
     }
@@ -162,11 +160,7 @@ fn relate_by_cause(
 }
 
 /// Moves the findings of each group into one incident. They can have opened before their group was known.
-pub(super) fn gather_groups(
-    incidents: &mut [Arc<Incident>],
-    all: &[UrgentFinding<'_>],
-    poll: &PollFacts<'_>,
-) {
+pub(super) fn gather_groups(incidents: &mut [Arc<Incident>], all: &[OpenFinding<'_>], poll: &PollFacts<'_>) {
     let now = poll.view.polled_at;
     let mut open = Vec::from_iter(incidents.iter_mut().filter(|incident| !incident.is_final));
     // The incident that takes over a group comes first: the one that is counting failures, or else one that has had an alert.

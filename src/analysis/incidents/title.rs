@@ -1,11 +1,11 @@
 //! Chooses the title of an incident, which names its cause, and the worst moment of the incident.
 
+use super::PollFacts;
 use super::incident::{Incident, Title, TitleExtent, WorstMoment};
 use super::timeline::shorten;
-use super::{PollFacts, UrgentFinding};
 use crate::alerts::CLEARLY_WORSE;
 use rce_cluster::model::finding::Severity;
-use rce_diagnosis::advice::Causes;
+use rce_diagnosis::problems::OpenFinding;
 
 /// By how much the share of failing requests must differ for one moment to be worse than another.
 const SHARE_TOLERANCE: f64 = 0.05;
@@ -22,14 +22,14 @@ fn has_grown(before: &TitleExtent, now: &TitleExtent) -> bool {
 impl Incident {
     /// Takes the title from a problem that weighs more than the earlier problems. Among the problems with an alert, a P1 weighs most,
     /// then a split brain, and then the largest group. Until an alert is due, the problem that has lasted longest weighs most.
-    pub(super) fn update_title(&mut self, own: &[UrgentFinding<'_>], poll: &PollFacts<'_>) {
+    pub(super) fn update_title(&mut self, own: &[OpenFinding<'_>], poll: &PollFacts<'_>) {
         if own.is_empty() {
             return;
         }
-        let causes = Causes::new(poll.check_results, poll.view);
+
         let mut heaviest = None;
         for urgent in own {
-            let UrgentFinding { result, finding, since } = urgent;
+            let OpenFinding { result, finding, since, .. } = urgent;
             let is_due = self.parts.get(result.check.code).is_some_and(|part| part.is_alert_listed);
             let weight = [
                 u64::from(is_due) + u64::from(is_due && result.severity == Severity::P1),
@@ -43,12 +43,10 @@ impl Incident {
         }
 
         let Some((weight, urgent)) = heaviest else { return };
-        let (result, root) = causes.find_root(urgent.result, urgent.finding);
+        let OpenFinding { result, finding: root, .. } = poll.problems.find_root(*urgent, poll.view);
 
         // The findings of a check are sorted worst first.
-        let mut alike = own.iter().filter(|it| {
-            it.result.check.is(result.check) && causes.find_explanation(it.result, it.finding).is_none()
-        });
+        let mut alike = own.iter().filter(|it| it.result.check.is(result.check) && !it.is_consequence());
         let first = alike.next().map_or(root, |it| it.finding);
         let worst = if root.group.is_some() { root } else { first };
         let extent =
@@ -70,7 +68,7 @@ impl Incident {
 
     /// Copies the `changes` (metrics that rose) from the finding of the worst moment. Until that finding has any, they come from the most
     /// urgent other finding.
-    pub(super) fn update_changes(&mut self, own: &[UrgentFinding<'_>]) {
+    pub(super) fn update_changes(&mut self, own: &[OpenFinding<'_>]) {
         let with_changes = own.iter().filter(|urgent| !urgent.finding.changes.is_empty());
         let worst = with_changes
             .clone()
@@ -88,7 +86,7 @@ impl Incident {
 
     /// Makes this poll the worst moment if its priority is higher, or if clearly more requests fail. Among equally bad polls, the first
     /// with a due alert wins, because the first polls of a fault show only a part of it.
-    pub(super) fn update_worst_moment(&mut self, own: &[UrgentFinding<'_>], poll: &PollFacts<'_>) {
+    pub(super) fn update_worst_moment(&mut self, own: &[OpenFinding<'_>], poll: &PollFacts<'_>) {
         let worst = self.worst.severity.unwrap_or(self.severity);
         let Some((severity, _)) = self.rank.filter(|(severity, _)| *severity <= worst) else {
             return;
@@ -104,12 +102,8 @@ impl Incident {
             return;
         }
 
-        let causes = Causes::new(poll.check_results, poll.view);
-        let first = own.iter().min_by_key(|urgent| {
-            let is_consequence = causes.find_explanation(urgent.result, urgent.finding).is_some();
-            (urgent.result.severity, is_consequence, urgent.result.rank())
-        });
-        let Some(UrgentFinding { result, finding, .. }) = first else { return };
+        let first = own.iter().min_by_key(|urgent| urgent.rank_causes_first());
+        let Some(OpenFinding { result, finding, .. }) = first else { return };
 
         self.worst = WorstMoment {
             at: poll.view.polled_at,

@@ -16,11 +16,11 @@ use rce_cluster::model::cluster_view::Member;
 use rce_cluster::model::finding::{Finding, Subject};
 use rce_cluster::model::time::MonotonicTime;
 use rce_cluster::shard::{Votes, list_weaknesses};
-use rce_diagnosis::advice::Causes;
 use rce_diagnosis::checks::Context;
 use rce_diagnosis::checks::addresses::{OWN_ADDRESS_DIFFERS, describe_own_address};
 use rce_diagnosis::checks::settings::{find_handover_risks, find_long_sync_delay};
 use rce_diagnosis::operations::node_selection::{NodeNames, Selection, select_nodes};
+use rce_diagnosis::problems::Problems;
 
 /// The answer in one word.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -134,8 +134,8 @@ pub struct StopSimulation<'a> {
     present: StopAnswer,
     /// The votes of the primaries that work.
     votes: Votes,
-    /// The causes of the findings, which show the shards that may have the last copy of some keys.
-    causes: Causes<'a>,
+    /// The problems of the poll, which show the shards that may have the last copy of some keys.
+    problems: &'a Problems,
 }
 
 impl<'a> StopSimulation<'a> {
@@ -145,8 +145,7 @@ impl<'a> StopSimulation<'a> {
         let shards = Shards::from_view(&result.view);
         let votes = Votes::from_working(&result.view);
         let present = cluster_state::evaluate(&context, &votes);
-        let causes = Causes::new(&result.check_results, &result.view);
-        Self { context, shards, restarted: BTreeSet::new(), present, votes, causes }
+        Self { context, shards, restarted: BTreeSet::new(), present, votes, problems: &result.problems }
     }
 
     /// Answers whether these members may be stopped at the same time. `members` are indices into those of the view.

@@ -74,7 +74,7 @@ pub(super) fn is_inconclusive(result: &PollResult, may_lack_slots: bool, limits:
         (it.check.is(&SLOTS_UNCOVERED) && may_lack_slots) || (it.check.is(&MEMORY_EXHAUSTION) && is_full)
     };
 
-    let results = result.check_results.iter();
+    let results = result.problems.check_results().iter();
     results.clone().all(|it| is_unknown(&it)) || results.filter(is_unknown).any(has_sign)
 }
 
@@ -102,7 +102,7 @@ fn restrict_table(
     reads: Reads,
     TableResults { result, completeness }: &TableResults,
 ) -> CheckState {
-    let own = result.check_results.iter().find(|it| it.check.is(check));
+    let own = result.problems.find_result(check.code);
     let view = &*result.view;
     let state = own.map_or(CheckState::Clear, |it| it.state.clone());
     let certainty = if reads == AllSlots { &completeness.slots } else { &completeness.rows };

@@ -138,7 +138,7 @@ async fn confirm_orphaned_keys(poller: &mut Poller, result: PollResult) -> PollR
         .filter_map(|id| result.view.member(*id))
         .filter(|node| !node.is_primary());
     let nodes = Vec::from_iter(found.filter_map(|(id, _)| result.view.member(*id)).chain(replicas));
-    if nodes.is_empty() || !result.check_results.iter().any(|it| it.check.is(&ORPHANED_KEYS)) {
+    if nodes.is_empty() || !result.problems.check_results().iter().any(|it| it.check.is(&ORPHANED_KEYS)) {
         return result;
     }
 
@@ -191,7 +191,7 @@ fn has_motionless_slot(result: &PollResult, first: MonotonicTime) -> bool {
             && open.progressed_at == Some(first)
     };
     result.view.polled_at.seconds_since(first) <= MIGRATION_WATCH_SECONDS
-        && result.check_results.iter().any(is_undecided)
+        && result.problems.check_results().iter().any(is_undecided)
         && result.history.migrations.iter().any(is_motionless)
 }
 

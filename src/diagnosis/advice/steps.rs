@@ -39,15 +39,6 @@ pub fn find_marked_steps(
     build_steps(check_result.check, finding, view, Reader::Program)
 }
 
-/// Returns the last resort of a finding, with commands for programs as in the JSON API; `None` if the finding has no last resort.
-pub fn find_last_resort(
-    check_result: &CheckResult,
-    finding: &Finding,
-    view: &ClusterView,
-) -> Option<LastResort> {
-    build_last_resort(check_result.check, finding, view, Reader::Program)
-}
-
 pub(super) fn build_steps(
     check: &Check,
     finding: &Finding,

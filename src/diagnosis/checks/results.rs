@@ -5,7 +5,6 @@ mod cluster_impact;
 pub(super) mod coverage;
 pub(super) mod evaluation;
 pub(super) mod groups;
-pub(super) mod inhibition;
 mod node_service;
 pub(super) mod notes;
 mod queues;

@@ -11,7 +11,8 @@ use crate::status::render_plain_text;
 use rce_cluster::model::check_limits::{Expect, Limits};
 use rce_cluster::model::finding::Severity;
 use rce_cluster::model::units;
-use rce_diagnosis::checks::{Check, list_causes_first};
+use rce_diagnosis::checks::Check;
+use rce_diagnosis::problems::inhibition::list_causes_first;
 
 const FILE_HEADER: &str = "\
 # One alert for each check; `make docs` generates this file. The comments have the default limits and holds. Change them in the

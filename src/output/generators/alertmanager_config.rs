@@ -6,7 +6,8 @@ use super::alert_rules::alert_name;
 use super::format_duration;
 use super::receivers::Receivers;
 use rce_cluster::model::finding::Severity;
-use rce_diagnosis::checks::{CHECKS, Check, compares_nodes, find_check, find_group_interval};
+use rce_diagnosis::checks::{CHECKS, Check, find_check};
+use rce_diagnosis::problems::inhibition::{compares_nodes, find_group_interval};
 
 const EXAMPLE_HEADER: &str = "\
 # Example configuration of Alertmanager. It routes by priority: P1 pages at once, P2 must be seen within the hour, P3 is a

@@ -3,7 +3,7 @@
 //! They must stay short: the PrometheusRule repeats them for each alert, and `kubectl apply` limits it to 256 KiB.
 
 use super::format_duration;
-use rce_diagnosis::checks::MAX_INHERITED_AGE;
+use rce_diagnosis::problems::inhibition::MAX_INHERITED_AGE;
 
 /// The annotations that all alerts share. If the ruler cannot run queries in templates, the description is a fixed text. That text only
 /// points to the status page, because no repair is safe in every situation. All annotations take the `first` result of their query, so

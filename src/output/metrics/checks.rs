@@ -15,7 +15,7 @@ pub(super) static METRICS: &[Metric] = &[
         "check_firing",
         "1 if the check fires, else 0; present for every enabled check",
         ClusterBy(&["check", "severity"], |result, emit| {
-            for check_result in &result.check_results {
+            for check_result in result.problems.check_results() {
                 let firing = matches!(check_result.state, CheckState::Firing(_));
                 let labels =
                     [("check", check_result.check.code), ("severity", check_result.severity.as_str())];
@@ -28,7 +28,7 @@ pub(super) static METRICS: &[Metric] = &[
         "1 if the result of the check is unknown, which is neither firing nor clear: it could not run, or its last \
          result is older than three poll intervals",
         ClusterBy(&["check"], |result, emit| {
-            for check_result in &result.check_results {
+            for check_result in result.problems.check_results() {
                 let unknown = matches!(check_result.state, CheckState::Unknown(_));
                 emit(&[("check", check_result.check.code)], unknown.into());
             }
@@ -39,7 +39,7 @@ pub(super) static METRICS: &[Metric] = &[
         "1 if what the check needs does not exist on these servers, as on some managed services; such a check neither \
          fires nor counts as unknown",
         ClusterBy(&["check"], |result, emit| {
-            for check_result in &result.check_results {
+            for check_result in result.problems.check_results() {
                 let not_applicable = matches!(check_result.state, CheckState::NotApplicable(_));
                 emit(&[("check", check_result.check.code)], not_applicable.into());
             }
@@ -159,7 +159,7 @@ fn emit_findings(result: &PollResult, emit: &mut EmitSample<'_>) -> usize {
     let mut emitted = BTreeSet::new();
     let mut dropped = 0;
 
-    for check_result in &result.check_results {
+    for check_result in result.problems.check_results() {
         for finding in check_result.state.findings() {
             let subject = &finding.subject;
             let node = if let [node] = &subject.nodes[..] { node } else { "" };

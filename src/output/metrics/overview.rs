@@ -59,8 +59,12 @@ pub(super) static METRICS: &[Metric] = &[
          2 if they may fail or lose their writes, as in a split brain; else 0. Absent if too few nodes reply",
         Cluster(|result| {
             let impact = result.impact.as_ref()?;
-            let harm =
-                find_uncounted_harm(&result.check_results, impact, &result.view, &result.history.loads)?;
+            let harm = find_uncounted_harm(
+                result.problems.check_results(),
+                impact,
+                &result.view,
+                &result.history.loads,
+            )?;
             Some((harm as u32).into())
         }),
     ),
@@ -121,7 +125,7 @@ fn list_drawn_limits(limits: &Limits) -> [(&'static str, f64); 12] {
 }
 
 fn rank_verdict(result: &PollResult) -> u32 {
-    let mut pages = result.check_results.iter().filter(|it| it.severity == Severity::P1);
+    let mut pages = result.problems.check_results().iter().filter(|it| it.severity == Severity::P1);
     let is_unreachable =
         pages.any(|it| it.check.alerting.needs_all_exporters && !it.state.findings().is_empty());
     if is_unreachable && !is_known_to_be_down(result) {
@@ -132,7 +136,8 @@ fn rank_verdict(result: &PollResult) -> u32 {
 }
 
 fn rank_view(result: &PollResult) -> f64 {
-    let is_stale = result.check_results.iter().all(|it| matches!(it.state, CheckState::Unknown(_)));
+    let is_stale =
+        result.problems.check_results().iter().all(|it| matches!(it.state, CheckState::Unknown(_)));
     if is_stale {
         return RANK_STALE;
     }
@@ -149,7 +154,7 @@ fn is_known_to_be_down(result: &PollResult) -> bool {
 }
 
 fn emit_problems(result: &PollResult, emit: &mut EmitSample<'_>) {
-    for problem in &result.problems {
+    for problem in &result.open_problems {
         let labels = [
             ("check", problem.check),
             ("severity", problem.severity.as_str()),

@@ -42,7 +42,7 @@ impl ClientListReader {
 
     /// Starts to query the previous primaries that still get the commands of their shard.
     pub(super) fn read_old_primaries(&mut self, result: &PollResult, connector: &Arc<Connector>) {
-        let mut enabled = result.check_results.iter();
+        let mut enabled = result.problems.check_results().iter();
         if !self.reads.is_empty()
             || !enabled.any(|it| it.check.inputs.extra_query == Some(ExtraQuery::RedirectedClients))
         {

@@ -71,8 +71,11 @@ impl HotSlotReader {
 }
 
 fn find_busy_nodes(result: &PollResult) -> Vec<Target> {
-    let results =
-        result.check_results.iter().filter(|it| it.check.inputs.extra_query == Some(ExtraQuery::HotSlots));
+    let results = result
+        .problems
+        .check_results()
+        .iter()
+        .filter(|it| it.check.inputs.extra_query == Some(ExtraQuery::HotSlots));
     let findings = results.flat_map(|check_result| check_result.state.findings());
     let labels: Vec<_> = findings.flat_map(|finding| &finding.subject.nodes).collect();
     let members = result.view.members.iter().filter(|member| labels.contains(&&member.label));

@@ -22,7 +22,7 @@ static TRIED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
 /// Runs all commands for the findings that contain a hostile name.
 pub(crate) fn assert_names_stay_text(result: &PollResult) {
     let mut lines = Vec::from_iter(result.notes.iter().flat_map(|note| note.shell_commands.clone()));
-    for check_result in &result.check_results {
+    for check_result in result.problems.check_results() {
         for finding in check_result.state.findings().iter().take(2) {
             let steps = advice::find_steps(check_result, finding, &result.view);
             lines.extend(steps.into_iter().flat_map(|step| step.commands).map(|command| command.line));

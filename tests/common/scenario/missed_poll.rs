@@ -101,7 +101,7 @@ impl MissedPolls {
 
 impl MissingExporter {
     fn assert_not_clear(&self, result: &PollResult, is_lasting: impl Fn(&str) -> bool) {
-        let results = result.check_results.iter().filter(|it| it.state == CheckState::Clear);
+        let results = result.problems.check_results().iter().filter(|it| it.state == CheckState::Clear);
         let clear = Vec::from_iter(
             results.map(|it| it.check.code).filter(|code| self.checks.contains(code) && is_lasting(code)),
         );
@@ -118,7 +118,7 @@ impl MissingExporter {
 /// The nodes that findings name and that have replied, in the order of the checks. The owners stand for a shard.
 fn list_problems(result: &PollResult) -> Vec<Problem> {
     let mut problems = Vec::new();
-    for check_result in &result.check_results {
+    for check_result in result.problems.check_results() {
         for finding in check_result.state.findings().iter().filter(|finding| !is_repeated(finding)) {
             let subject = &finding.subject;
             for member in result.view.members.iter().filter(|member| can_miss_a_poll(member)) {

@@ -18,7 +18,7 @@ impl UnnamedImpact {
         let mut impacts = result.impact.iter().flatten();
         let impact =
             impacts.find(|it| it.slots_ratio > 0.0 || it.commands.is_some_and(|share| share.ratio > 0.0));
-        let is_named = result.check_results.iter().any(|it| {
+        let is_named = result.problems.check_results().iter().any(|it| {
             let is_about_clients = it.check.hurts_clients || it.check.code == "client_errors";
             it.state.findings().iter().any(|finding| is_about_clients || finding.impact.is_some())
         });

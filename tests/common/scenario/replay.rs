@@ -10,7 +10,7 @@ use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::finding::{CheckState, Finding, Placeholder};
 use rce_cluster::model::time::MonotonicTime;
-use rce_diagnosis::advice::{Causes, MarkedStep};
+use rce_diagnosis::advice::{MarkedStep, Reader};
 use rce_diagnosis::operations::arguments::Operation;
 use rce_diagnosis::operations::nodes::find_node;
 use rce_diagnosis::operations::rejoin::list_possible_holders;
@@ -138,7 +138,7 @@ pub(crate) fn restart(history: &History, now: MonotonicTime) -> Option<History> 
 }
 
 fn list_findings(result: &PollResult) -> impl Iterator<Item = (&'static str, &Finding)> {
-    let results = result.check_results.iter();
+    let results = result.problems.check_results().iter();
     results.flat_map(|it| it.state.findings().iter().map(|finding| (it.check.code, finding)))
 }
 
@@ -157,8 +157,7 @@ fn assert_nothing_is_taken_for_fine(
             code = "replication_lag";
         }
 
-        let state =
-            &late.check_results.iter().find(|it| it.check.code == code).expect("the same checks").state;
+        let state = &late.problems.find_result(code).expect("the same checks").state;
         let is_expected = is_shown(code, finding, full, late) || exporter.stored.contains(&code);
         assert!(
             *state != CheckState::Clear || !is_expected,
@@ -306,17 +305,16 @@ fn assert_no_copy_is_given_up(full: &PollResult, late: &PollResult, what: &str) 
 
 fn find_effects(result: &PollResult) -> Effects {
     let view = &result.view;
-    let causes = Causes::new(&result.check_results, view);
 
     let mut effects = Effects::default();
-    for check_result in &result.check_results {
-        for finding in check_result.state.findings() {
-            if causes.find_replacement(check_result, finding).is_some() {
+    for check_result in result.problems.check_results() {
+        for open in result.problems.list_findings_of(check_result.check) {
+            if result.problems.find_replacement(open, view).is_some() {
                 continue;
             }
 
             let mut saved = BTreeSet::new();
-            let steps = causes.find_safe_steps(check_result, finding);
+            let steps = result.problems.find_safe_steps(open, view, Reader::Person);
             for marked in &steps {
                 if marked.step.text.contains("hold back full syncs") {
                     saved.extend(list_rejoining_nodes(&steps, view));
@@ -330,7 +328,7 @@ fn find_effects(result: &PollResult) -> Effects {
             }
 
             effects.protected.extend(saved);
-            effects.protected.extend(list_silent_copies(finding));
+            effects.protected.extend(list_silent_copies(open.finding));
         }
     }
     effects

@@ -41,7 +41,7 @@ struct Diagnosis {
 impl Diagnosis {
     fn new(result: &PollResult, is_compared: impl Fn(&str) -> bool) -> Self {
         let mut findings = Vec::new();
-        for check_result in result.check_results.iter().filter(|it| is_compared(it.check.code)) {
+        for check_result in result.problems.check_results().iter().filter(|it| is_compared(it.check.code)) {
             for finding in check_result.state.findings() {
                 let servers = finding.placeholders.iter().flat_map(|(_, placeholder)| match placeholder {
                     Placeholder::Servers(targets) => targets.clone(),

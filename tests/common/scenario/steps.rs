@@ -8,8 +8,8 @@ use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::errors::QueryError;
 use rce_cluster::model::finding::{Finding, Placeholder};
-use rce_diagnosis::advice::{self, Causes, Step};
-use rce_diagnosis::checks::CheckResult;
+use rce_diagnosis::advice::{self, Reader, Step};
+use rce_diagnosis::problems::OpenFinding;
 
 use super::first_operation::find_refusal;
 use super::five_rules::{find_early_change_of_slots, list_broken_rules};
@@ -39,23 +39,20 @@ pub(crate) fn assert_steps_can_be_followed(result: &PollResult) {
     }
 
     let mut cluster = None;
-    for check_result in &result.check_results {
-        let findings = check_result.state.findings();
-        for situation in BTreeSet::from_iter(findings.iter().map(|finding| finding.situation)) {
-            for finding in findings.iter().filter(|it| it.situation == situation).take(MAX_FINDINGS) {
+    for check_result in result.problems.check_results() {
+        let findings = Vec::from_iter(result.problems.list_findings_of(check_result.check));
+        for situation in BTreeSet::from_iter(findings.iter().map(|open| open.finding.situation)) {
+            for open in findings.iter().filter(|open| open.finding.situation == situation).take(MAX_FINDINGS)
+            {
                 let cluster = *cluster.get_or_insert_with(|| hash_cluster(&result.view));
-                assert_finding_has_steps(result, check_result, finding, cluster);
+                assert_finding_has_steps(result, *open, cluster);
             }
         }
     }
 }
 
-fn assert_finding_has_steps(
-    result: &PollResult,
-    check_result: &CheckResult,
-    finding: &Finding,
-    cluster: u64,
-) {
+fn assert_finding_has_steps(result: &PollResult, open: OpenFinding<'_>, cluster: u64) {
+    let OpenFinding { result: check_result, finding, .. } = open;
     let code = check_result.check.code;
     let view = &result.view;
     let hash = hash_finding(code, finding, cluster);
@@ -63,8 +60,7 @@ fn assert_finding_has_steps(
         return;
     }
 
-    let is_replaced =
-        Causes::new(&result.check_results, view).find_replacement(check_result, finding).is_some();
+    let is_replaced = result.problems.find_replacement(open, view).is_some();
     let marked = advice::find_marked_steps(check_result, finding, view);
 
     let mut faults = Vec::new();
@@ -82,7 +78,7 @@ fn assert_finding_has_steps(
         faults.push("it has no steps, and names no finding that has".to_owned());
     }
 
-    if let Some(last_resort) = advice::find_last_resort(check_result, finding, view) {
+    if let Some(last_resort) = open.find_last_resort(view, Reader::Program) {
         let left = find_placeholder(&remove_code(&last_resort.text), finding);
         faults.extend(left.map(|word| format!("{word} is not filled in: {}", last_resort.text)));
         if !is_replaced {

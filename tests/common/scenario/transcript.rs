@@ -45,7 +45,7 @@ pub(crate) fn add_poll(result: &PollResult, history: &History) {
         ("events", format!("{:#}", api::render_events(&status))),
         ("incidents", format!("{:#}", api::render_incidents(&status))),
         ("alerts", list_rows(&result.alerts)),
-        ("open problems", list_rows(&result.problems)),
+        ("open problems", list_rows(&result.open_problems)),
         ("findings of nodes", list_rows(&result.node_findings)),
         ("page", render_cluster_page(&status).replace("><", ">\n<")),
         ("start page", start_page.replace("><", ">\n<")),

@@ -6,6 +6,7 @@ use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::cluster_view::Member;
 use rce_cluster::model::finding::{CheckState, EvidenceValue, Finding, Severity};
 use rce_cluster::model::time::Now;
+use rce_diagnosis::problems::OpenFinding;
 use rce_output::metrics::{MetricKind, SampleSource, SampleValue, all_metrics};
 use rce_output::status::{ClusterStatus, api};
 
@@ -113,8 +114,11 @@ impl MetricJudge {
 
         // Other findings, and later gaps, can belong to an incident that has no record yet.
         let events = record["events"].as_array().unwrap();
-        let mut urgent =
-            result.check_results.iter().filter(|it| it.severity != Severity::P3 && !it.since.is_empty());
+        let mut urgent = result
+            .problems
+            .check_results()
+            .iter()
+            .filter(|it| it.severity != Severity::P3 && !it.state.findings().is_empty());
         let has_all = record["ended_at"].is_null()
             && urgent.all(|it| events.iter().any(|event| event["check"] == it.check.code));
 
@@ -129,7 +133,7 @@ impl MetricJudge {
 }
 
 fn find_state<'a>(result: &'a PollResult, code: &str) -> Option<&'a CheckState> {
-    result.check_results.iter().find(|it| it.check.code == code).map(|it| &it.state)
+    result.problems.find_result(code).map(|it| &it.state)
 }
 
 fn find_number(finding: &Finding, key: &str) -> Option<f64> {
@@ -149,7 +153,8 @@ fn compare_slots(result: &PollResult) {
 
     // Unless `connections_refused` pages, `slots_uncovered` pages in its place, for slots that open connections still reach.
     let pages_for_refusals = result
-        .check_results
+        .problems
+        .check_results()
         .iter()
         .any(|it| it.check.code == "connections_refused" && it.severity == Severity::P1);
     match find_state(result, "slots_uncovered") {
@@ -178,10 +183,10 @@ fn compare_slots(result: &PollResult) {
 
 fn compare_evidence(result: &PollResult) {
     for (code, key, metric) in SAME_VALUES {
-        let Some(check) = result.check_results.iter().find(|it| it.check.code == code) else { continue };
-        for (finding, since) in check.state.findings().iter().zip(&check.since) {
+        let Some(check) = result.problems.find_result(code) else { continue };
+        for OpenFinding { finding, since, .. } in result.problems.list_findings_of(check.check) {
             // A finding about a fluctuating value can stay open with the evidence of an earlier poll.
-            if finding.fluctuation.is_some() && *since != result.view.polled_at {
+            if finding.fluctuation.is_some() && since != result.view.polled_at {
                 continue;
             }
 

@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use rce_analysis::alerts::Alert;
 use rce_cluster::model::cluster_nodes::FailureFlag;
-use rce_diagnosis::advice::Causes;
 
 use crate::checks::polls::healthy;
 use crate::common::scenario::{Analyzer, CheckedPoll};
@@ -27,11 +26,7 @@ fn poll_until(last_second: u64, cluster_at: impl Fn(u64) -> Cluster) -> CheckedP
 
 /// The checks under which the status page folds the findings of a check.
 fn list_explanations(checked: &CheckedPoll, code: &str) -> Vec<Option<&'static str>> {
-    let causes = Causes::new(&checked.0.check_results, &checked.0.view);
-    let result = checked.0.check_results.iter().find(|result| result.check.code == code).unwrap();
-
-    let explanations = result.state.findings().iter().map(|finding| causes.find_explanation(result, finding));
-    explanations.map(|cause| cause.map(|cause| cause.check.code)).collect()
+    checked.open_findings(code).iter().map(|open| open.explained_by.map(|cause| cause.check.code)).collect()
 }
 
 fn list_due<'a>(checked: &'a CheckedPoll, code: &str) -> Vec<&'a Alert> {

@@ -171,7 +171,7 @@ fn problem_with_changing_quantities_makes_few_series() {
     let results = watch(&Vec::from_iter(clusters.iter().map(|cluster| (1, cluster))));
 
     let problems =
-        results.iter().flat_map(|result| &result.problems).filter(|it| it.check == "clients_near_limit");
+        results.iter().flat_map(|result| &result.open_problems).filter(|it| it.check == "clients_near_limit");
     // There is one headline for each of the first ten minutes.
     assert_eq!(BTreeSet::from_iter(problems.map(|it| &it.message.headline)).len(), 10);
 }

@@ -30,7 +30,8 @@ fn watch(polls: &[[u64; 3]]) -> Vec<PollResult> {
 
 /// How often another node has become the worst one.
 fn count_changes(results: &[PollResult]) -> usize {
-    let checks = results.iter().flat_map(|result| &result.check_results).filter(|it| it.check.code == CHECK);
+    let checks =
+        results.iter().flat_map(|result| result.problems.check_results()).filter(|it| it.check.code == CHECK);
     let mut worst = Vec::from_iter(checks.map(|it| &it.state.findings()[0].subject));
     worst.dedup();
     worst.len() - 1
@@ -45,7 +46,7 @@ fn alert_problem_and_incident_name_the_worst_node() {
     assert_eq!(worst.len(), 1);
     assert!(worst[0].headline.contains("10.0.0.2:6379 is 99 % full"), "{worst:?}");
 
-    let headline = &last.problems.iter().find(|it| it.check == CHECK).unwrap().message.headline;
+    let headline = &last.open_problems.iter().find(|it| it.check == CHECK).unwrap().message.headline;
     assert!(headline.contains("10.0.0.2:6379"), "{headline}");
     assert!(headline.contains("2 more"), "{headline}");
 

@@ -14,8 +14,9 @@ use std::time::Duration;
 use rce_analysis::history::History;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::finding::{CheckState, Finding, Subject};
-use rce_diagnosis::checks::{AlertLabels, list_inhibiting_checks};
 use rce_diagnosis::checks::{CHECKS, Check, CheckResult};
+use rce_diagnosis::problems::Problems;
+use rce_diagnosis::problems::inhibition::{AlertLabels, list_inhibiting_checks};
 use rce_output::generators::alert_name;
 use serde_json::{Value, json};
 
@@ -97,7 +98,7 @@ impl Decider {
         self.blind_view.polled_at = self.view.polled_at;
         let view = if is_blind { &self.blind_view } else { &self.view };
 
-        let alerts = self.history.decide_alerts(&results, view);
+        let alerts = self.history.decide_alerts(&Problems::new(results, view), view);
         let label =
             |check, shard| format!("check={check:?},redis_shard={shard:?}").replace(",redis_shard=\"\"", "");
         alerts.into_iter().map(|alert| (label(alert.check, alert.place.shard), alert.is_due)).collect()
@@ -135,7 +136,6 @@ fn make_result(check: &'static Check, fires: bool) -> CheckResult {
         hold: Duration::from_secs(INTERVAL),
         is_hold_configured: true,
         state,
-        since: Vec::new(),
     }
 }
 

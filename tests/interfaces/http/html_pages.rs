@@ -100,7 +100,7 @@ fn commands_escape_hostile_host_names() {
     let result = analyze(&cluster).0;
 
     let mut commands = Vec::new();
-    for check_result in &result.check_results {
+    for check_result in result.problems.check_results() {
         for finding in check_result.state.findings() {
             let steps = advice::find_steps(check_result, finding, &result.view);
             commands.extend(steps.into_iter().flat_map(|step| step.commands).map(|command| command.line));

@@ -48,7 +48,7 @@ pub(crate) fn scenario(_: &Results) {
     }
 
     let result = last.expect("polls");
-    let check = result.check_results.iter().find(|result| result.check.code == "full_within_hours");
+    let check = result.problems.find_result("full_within_hours");
     let findings = check.expect("the check").state.findings();
     assert_eq!(findings.len(), 2, "{findings:#?}");
     for (node, cause) in

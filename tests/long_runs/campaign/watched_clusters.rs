@@ -92,7 +92,7 @@ pub(crate) struct PollFindings {
 impl PollFindings {
     fn of(result: &PollResult) -> Self {
         let mut findings = BTreeMap::new();
-        for check_result in &result.check_results {
+        for check_result in result.problems.check_results() {
             for finding in check_result.state.findings() {
                 let subject = &finding.subject;
                 let node = if let [node] = &subject.nodes[..] { node.to_string() } else { String::new() };

@@ -157,7 +157,7 @@ fn list_verdicts(failed: &Replies, change: fn(&mut QueryError)) -> Vec<String> {
 
             let snapshots = Snapshots { nodes, polled_at: replies[0].queried_at, ..Snapshots::default() };
             let result = analyze_snapshots(&AnalysisSettings::default(), snapshots, &mut history);
-            for checked in &result.check_results {
+            for checked in result.problems.check_results() {
                 let findings = checked.state.findings().iter();
                 let findings: Vec<_> = findings.map(|it| (it.situation, evidence(it, "advice"))).collect();
                 let state = std::mem::discriminant(&checked.state);
@@ -223,7 +223,7 @@ fn list_firing(cause: ErrorCause, failing: &[usize]) -> Vec<(&'static str, &'sta
 
         firing.clear();
         let result = analyze_snapshots(&AnalysisSettings::default(), snapshots, &mut history);
-        for checked in result.check_results {
+        for checked in result.problems.check_results() {
             for finding in checked.state.findings() {
                 firing.push((checked.check.code, finding.situation));
             }

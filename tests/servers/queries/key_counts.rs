@@ -57,8 +57,7 @@ fn counted_slots(served: &Served, node: &str) -> Vec<u16> {
 
 /// Why the result of `orphaned_keys` is unknown; `None` if it is known.
 fn unknown_reason(result: &PollResult) -> Option<&str> {
-    let check_result =
-        result.check_results.iter().find(|check_result| check_result.check.code == "orphaned_keys");
+    let check_result = result.problems.find_result("orphaned_keys");
     match &check_result.unwrap().state {
         CheckState::Unknown(why) => Some(why),
         _ => None,

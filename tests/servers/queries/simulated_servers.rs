@@ -33,7 +33,7 @@ fn poller_with_timeout(fleet: &Fleet, cluster: usize, timeout: Duration) -> Poll
 
 /// Code and summary of all findings.
 fn findings(result: &PollResult) -> Vec<String> {
-    let found = result.check_results.iter().flat_map(|check_result| {
+    let found = result.problems.check_results().iter().flat_map(|check_result| {
         let code = check_result.check.code;
         check_result.state.findings().iter().map(move |found| format!("{code}: {}", found.summary))
     });
@@ -43,7 +43,8 @@ fn findings(result: &PollResult) -> Vec<String> {
 /// Codes of the checks whose result is unknown.
 fn unknown_checks(result: &PollResult) -> Vec<&str> {
     let unknown = result
-        .check_results
+        .problems
+        .check_results()
         .iter()
         .filter(|check_result| matches!(check_result.state, CheckState::Unknown(_)));
     unknown.map(|check_result| check_result.check.code).collect()

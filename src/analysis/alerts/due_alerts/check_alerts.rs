@@ -213,7 +213,7 @@ impl CheckAlerts {
     /// Removes from `places` the findings whose events all lie before the early end of their alert, so that they get no alert again.
     pub(super) fn remove_outdated(&mut self, places: &mut Places<'_>) {
         self.outdated.retain(|place, decided_at| {
-            let over_since = places.findings.get(place).and_then(|finding| finding.over_since);
+            let over_since = places.findings.get(place).and_then(|open| open.finding.over_since);
             over_since.is_some_and(|last_event| last_event <= *decided_at)
         });
 
@@ -270,7 +270,7 @@ impl CheckAlerts {
 
         for (place, times) in &self.problems {
             let Some(last_seen) = times.last_seen() else { continue };
-            let finding = places.findings.get(place);
+            let finding = places.findings.get(place).map(|open| open.finding);
             let planning = finding.map(|finding| finding.planning);
             let is_near_limit = places.near_limit.contains(place);
 

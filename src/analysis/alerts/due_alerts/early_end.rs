@@ -11,7 +11,8 @@ use crate::alerts::lasting::Hold;
 use crate::alerts::time_after_end::EXTRA_TIME_OF_CAUSE;
 use rce_cluster::model::finding::Severity;
 use rce_cluster::model::time::MonotonicTime;
-use rce_diagnosis::checks::{CHECKS, Check, list_causes_first, list_inhibiting_checks};
+use rce_diagnosis::checks::{CHECKS, Check};
+use rce_diagnosis::problems::inhibition::{list_causes_first, list_inhibiting_checks};
 
 /// Sets `ends_by` of each alert that must end early. The time is computed again in each poll, because the inhibited problem may end first.
 pub(super) fn set_early_ends(checks: &mut AlertsByCheck, now: MonotonicTime) {

@@ -10,7 +10,8 @@ use std::time::Duration;
 use super::check_alerts::AlertsByCheck;
 use super::inhibitors::Inhibitor;
 use rce_cluster::model::time::MonotonicTime;
-use rce_diagnosis::checks::{Check, MAX_INHERITED_AGE, list_causes_first, list_inhibiting_checks};
+use rce_diagnosis::checks::Check;
+use rce_diagnosis::problems::inhibition::{MAX_INHERITED_AGE, list_causes_first, list_inhibiting_checks};
 
 /// The time in which an exporter finds the problems that began before its start.
 const TIME_TO_FIND_CAUSE: Duration = Duration::from_secs(60);

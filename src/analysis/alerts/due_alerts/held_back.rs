@@ -12,7 +12,9 @@ use crate::alerts::lasting::Hold;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::finding::Severity;
 use rce_cluster::model::time::MonotonicTime;
-use rce_diagnosis::checks::{AlertLabels, Check, CheckResult, find_check, list_inhibiting_checks};
+use rce_diagnosis::checks::{Check, CheckResult, find_check};
+use rce_diagnosis::problems::OpenFinding;
+use rce_diagnosis::problems::inhibition::{AlertLabels, list_inhibiting_checks};
 
 /// How long an alert waits at most for the hold of its cause.
 const MAX_WAIT: Duration = Duration::from_secs(90);
@@ -34,7 +36,7 @@ pub(super) fn list_places(
     let hold = Hold::new(result.check, Some(result));
     let dead_shards = list_shards_dead_at_start(tracked, view);
 
-    for (place, finding) in &places.findings {
+    for (place, OpenFinding { finding, .. }) in &places.findings {
         let key = (result.severity, place.clone());
         let Some(times) = tracked.problems.get(place) else { continue };
         let is_hold_over = times.have_lasted(hold) || places.near_limit.contains(place);

@@ -4,7 +4,8 @@ use super::check_alerts::{AlertKey, AlertsByCheck, CheckAlerts, DueAlert};
 use crate::alerts::lasting::{Hold, ProblemTimes};
 use crate::alerts::time_after_end::time_after_end;
 use rce_cluster::model::time::MonotonicTime;
-use rce_diagnosis::checks::{AlertLabels, Check, find_check, find_recovery_time, list_inhibiting_checks};
+use rce_diagnosis::checks::{Check, find_check};
+use rce_diagnosis::problems::inhibition::{AlertLabels, find_recovery_time, list_inhibiting_checks};
 use rce_trackers::SHORT_ABSENCE;
 
 /// A due alert that inhibits another one.

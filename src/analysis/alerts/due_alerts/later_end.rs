@@ -13,7 +13,8 @@ use super::check_alerts::{AlertKey, AlertsByCheck, CheckAlerts, DueAlert};
 use super::inhibitors::{Inhibitor, list_inhibitors, to_labels};
 use crate::alerts::time_after_end::EXTRA_TIME_OF_CAUSE;
 use rce_cluster::model::time::MonotonicTime;
-use rce_diagnosis::checks::{Check, find_group_interval, list_causes_first};
+use rce_diagnosis::checks::Check;
+use rce_diagnosis::problems::inhibition::{find_group_interval, list_causes_first};
 
 /// The longest time for which an ended alert may be inhibited without losing its resolved notification. Prometheus repeats the end of an
 /// alert for 15 minutes, of which 3 are reserved for the delays of rules and routes.

@@ -6,8 +6,7 @@ use crate::alerts::alert::AlertPlace;
 use crate::alerts::carried_findings::CarriedFindings;
 use crate::alerts::lasting::ends_hold_early;
 use rce_cluster::model::cluster_view::ClusterView;
-use rce_cluster::model::finding::Finding;
-use rce_diagnosis::checks::CheckResult;
+use rce_diagnosis::problems::OpenFinding;
 
 /// Maximum number of alerts of one check. If the check has findings in more places, the further places get no alert.
 const MAX_PLACES: usize = 200;
@@ -15,7 +14,7 @@ const MAX_PLACES: usize = 200;
 #[derive(Default)]
 pub(super) struct Places<'a> {
     /// The finding that represents each place.
-    pub(super) findings: BTreeMap<AlertPlace, &'a Finding>,
+    pub(super) findings: BTreeMap<AlertPlace, OpenFinding<'a>>,
     /// The places whose problem this poll shows. The findings of the others are carried.
     pub(super) observed: BTreeSet<AlertPlace>,
     /// The observed places whose hold ends early, because they are about to reach a limit.
@@ -24,12 +23,13 @@ pub(super) struct Places<'a> {
 
 /// Chooses one finding for each place: the first one, unless another one guards the last copy of some keys.
 pub(super) fn group_by_place<'a>(
-    result: &'a CheckResult,
+    findings: impl Iterator<Item = OpenFinding<'a>>,
     carried: &CarriedFindings,
     view: &ClusterView,
 ) -> Places<'a> {
     let mut places = Places::default();
-    for finding in result.state.findings() {
+    for open in findings {
+        let OpenFinding { result, finding, .. } = open;
         let place = AlertPlace::from_finding(result.check, finding, view);
         if !carried.contains(result.check.code, finding) {
             places.observed.insert(place.clone());
@@ -38,9 +38,9 @@ pub(super) fn group_by_place<'a>(
             }
         }
 
-        let first = places.findings.entry(place).or_insert(finding);
-        if finding.guards_last_copy && !first.guards_last_copy {
-            *first = finding;
+        let first = places.findings.entry(place).or_insert(open);
+        if finding.guards_last_copy && !first.finding.guards_last_copy {
+            *first = open;
         }
         if places.findings.len() == MAX_PLACES {
             break;

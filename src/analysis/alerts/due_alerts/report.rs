@@ -40,10 +40,10 @@ impl CheckAlerts {
             let kept_until = due.kept_until.map(|until| due.ends_by.unwrap_or(until).min(until));
             let is_end_far = kept_until.is_some_and(|until| until > now.plus(RENEWED_BEFORE_END));
             match (&mut due.text, places.findings.get(place)) {
-                (_, Some(finding)) if finding.planning == Planning::Undecided => {}
-                (Some(text), Some(finding)) => text.renew(&Description::new(result, finding, poll)),
-                (None, Some(finding)) => {
-                    let description = Description::new(result, finding, poll);
+                (_, Some(open)) if open.finding.planning == Planning::Undecided => {}
+                (Some(text), Some(open)) => text.renew(&Description::new(*open, poll)),
+                (None, Some(open)) => {
+                    let description = Description::new(*open, poll);
                     due.text = Some(AlertText::new(&description, description.is_told_by(others)));
                 }
                 (Some(text), None) if is_end_far && text.find_end().is_some() => {}

@@ -81,7 +81,7 @@ impl StopSimulation<'_> {
     pub(super) fn evaluate_last_copies(&self, stopped: &BTreeSet<usize>, answer: &mut StopAnswer) {
         for index in stopped {
             let member = &self.context.view.members[*index];
-            if let Some(guard) = self.causes.find_guard(&member.shard) {
+            if let Some(guard) = self.problems.find_guard_of_shard(&member.shard) {
                 let summary = format!(
                     "{member} may have the last copy of some keys: first follow the steps of {}.",
                     guard.check.code

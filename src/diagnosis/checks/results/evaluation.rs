@@ -8,7 +8,6 @@ use crate::checks::framework::{denied_settings, source};
 use crate::checks::membership::has_dissolved;
 use crate::checks::{CHECKS, Check, CheckSettings, Context, RequiredReplies};
 use rce_cluster::model::finding::{CheckState, Severity};
-use rce_cluster::model::time::MonotonicTime;
 use rce_trackers::previous_poll::PreviousPoll;
 
 /// The result of one check in one poll.
@@ -24,8 +23,6 @@ pub struct CheckResult {
     pub is_hold_configured: bool,
     /// The result of the check.
     pub state: CheckState,
-    /// Since when each finding has been present, in the order of the findings.
-    pub since: Vec<MonotonicTime>,
 }
 
 impl CheckResult {
@@ -55,7 +52,6 @@ pub fn evaluate_all(context: &Context<'_>, overrides: &BTreeMap<String, CheckSet
                 hold: check.find_hold(overrides),
                 is_hold_configured: overrides.get(check.code).is_some_and(|settings| settings.hold.is_some()),
                 state: evaluate_check(check, context),
-                since: Vec::new(),
             });
         }
     }

@@ -12,6 +12,7 @@ use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::finding::{Finding, Severity};
 use rce_cluster::model::formats::join_first;
 use rce_diagnosis::advice::Reader;
+use rce_diagnosis::problems::{FindingId, OpenFinding};
 
 /// Maximum number of further nodes that are named for a finding.
 pub(in crate::status) const MAX_NODES: usize = 12;
@@ -40,21 +41,21 @@ pub(in crate::status) struct Summary<'a> {
 /// the front.
 pub(in crate::status) fn list_problems(result: &PollResult) -> Vec<Problem<'_>> {
     let all = findings_by_severity(result, Reader::Person);
-    let (consequences, causes): (Vec<_>, Vec<_>) = all.into_iter().partition(|it| it.is_consequence);
+    let (consequences, causes): (Vec<_>, Vec<_>) = all.into_iter().partition(|it| it.open.is_consequence());
 
     let mut problems = Vec::new();
     let mut positions = BTreeMap::new();
     for findings in group_findings(causes, &result.view) {
         for reported in &findings {
-            positions.insert(std::ptr::from_ref(reported.finding), problems.len());
+            positions.insert(reported.open.id, problems.len());
         }
         problems.push(Problem { findings, consequences: Vec::new() });
     }
 
-    let find_position = |root: &Finding| positions.get(&std::ptr::from_ref(root)).copied();
+    let find_position = |root: FindingId| positions.get(&root).copied();
     for consequence in consequences {
         if let Some(position) = find_position(consequence.root) {
-            problems[position].consequences.push(consequence.check_result.check.code);
+            problems[position].consequences.push(consequence.open.result.check.code);
         }
     }
 
@@ -83,10 +84,11 @@ pub(in crate::status) fn group_findings<'a>(
     mut findings: Vec<ReportedFinding<'a>>,
     view: &ClusterView,
 ) -> Vec<Vec<ReportedFinding<'a>>> {
-    findings.sort_by_key(|reported| (reported.check_result.severity, reported.cause.is_some()));
+    findings.sort_by_key(|reported| (reported.open.result.severity, reported.cause.is_some()));
 
     let keyed = findings.into_iter().enumerate().map(|(index, reported)| {
-        let ReportedFinding { check_result, finding, cause, .. } = reported;
+        let OpenFinding { result: check_result, finding, .. } = reported.open;
+        let cause = reported.cause;
         let (mut words, node) = split_off_node(finding, view);
         words.retain(|c| !c.is_ascii_digit());
         let is_urgent =
@@ -103,8 +105,8 @@ pub(in crate::status) fn list_summaries<'a>(
     view: &ClusterView,
 ) -> Vec<Summary<'a>> {
     let keyed = group.iter().map(|reported| {
-        let (words, node) = split_off_node(reported.finding, view);
-        (words, (reported.finding, node))
+        let (words, node) = split_off_node(reported.open.finding, view);
+        (words, (reported.open.finding, node))
     });
 
     let mut summaries = Vec::new();

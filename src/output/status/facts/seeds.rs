@@ -13,7 +13,7 @@ const MAX_SEEDS: usize = 3;
 pub(in crate::status) fn are_seeds_unreachable(result: &PollResult) -> bool {
     let is_unreachable =
         |it: &CheckResult| it.check.is(&CLUSTER_UNREACHABLE) && !it.state.findings().is_empty();
-    !result.view.failed_seeds.is_empty() && result.check_results.iter().any(is_unreachable)
+    !result.view.failed_seeds.is_empty() && result.problems.check_results().iter().any(is_unreachable)
 }
 
 /// Returns what to try, in sentences. If the seeds fail for different reasons, each line names its seeds.

@@ -55,7 +55,7 @@ pub(in crate::status) fn find_severities(result: &PollResult, lowest: Severity) 
     let mut severities: BTreeMap<&str, Severity> =
         silent.map(|member| (&*member.shard, Severity::P2)).collect();
 
-    for check_result in result.check_results.iter().filter(|it| it.severity <= lowest) {
+    for check_result in result.problems.check_results().iter().filter(|it| it.severity <= lowest) {
         for finding in check_result.state.findings() {
             let members = finding.subject.nodes.iter().filter_map(|label| result.view.member_by_label(label));
             for shard in members.map(|member| &*member.shard).chain(finding.subject.shard.as_deref()) {

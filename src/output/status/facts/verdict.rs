@@ -56,7 +56,8 @@ pub fn compute_paste_verdict(paste: &PasteResult) -> Verdict {
 }
 
 fn decide_verdict(result: &PollResult, is_inconclusive: bool) -> Verdict {
-    let firing = result.check_results.iter().filter(|it| matches!(it.state, CheckState::Firing(_)));
+    let firing =
+        result.problems.check_results().iter().filter(|it| matches!(it.state, CheckState::Firing(_)));
     match firing.map(|check_result| check_result.severity).min() {
         Some(Severity::P1) => Verdict::Firing(Severity::P1),
         _ if is_inconclusive => Verdict::Unknown,
@@ -73,7 +74,7 @@ fn is_majority_missing(result: &PollResult) -> bool {
 
 /// The results of the checks that need replies from a majority of the voting primaries.
 pub(in crate::status) fn list_majority_checks(result: &PollResult) -> impl Iterator<Item = &CheckResult> {
-    result.check_results.iter().filter(|it| it.check.required_replies == RequiredReplies::Majority)
+    result.problems.check_results().iter().filter(|it| it.check.required_replies == RequiredReplies::Majority)
 }
 
 /// Returns the worst of several verdicts; unknown if there is none.

@@ -16,6 +16,7 @@ use rce_cluster::model::impact::Impact;
 use rce_cluster::model::time::WallClock;
 use rce_diagnosis::advice::{self, LastResort, MarkedStep, Reader, ShellCommand, Step};
 use rce_diagnosis::checks::Note;
+use rce_diagnosis::problems::OpenFinding;
 
 /// Returns the report as JSON, version 1 of the schema.
 pub fn render_json<'a>(results: impl Iterator<Item = &'a PollResult>) -> Json {
@@ -79,7 +80,8 @@ pub(super) fn evidence_to_json(finding: &Finding) -> Map<String, Json> {
 }
 
 fn finding_to_json(reported: &ReportedFinding<'_>, wall: WallClock) -> Json {
-    let ReportedFinding { check_result, finding, since, cause, steps, last_resort, .. } = reported;
+    let ReportedFinding { open, cause, steps, last_resort, .. } = reported;
+    let OpenFinding { result: check_result, finding, since, .. } = open;
     let commands: Vec<&str> =
         steps.iter().flat_map(|it| list_commands(&it.step)).map(|it| &*it.line).collect();
     let steps: Vec<Json> = steps.iter().map(step_to_json).collect();

@@ -19,7 +19,7 @@ use rce_analysis::signals::Signals;
 use rce_cluster::model::formats::{format_seconds, format_short_percent};
 use rce_cluster::model::plural::format_count;
 use rce_cluster::model::service::SELF_HOSTED;
-use rce_diagnosis::advice::Causes;
+use rce_diagnosis::problems::OpenFinding;
 
 /// Renders the page of a cluster.
 pub fn render_cluster_page(status: &ClusterStatus<'_>) -> String {
@@ -48,18 +48,15 @@ pub fn render_cluster_page(status: &ClusterStatus<'_>) -> String {
 
 fn render_content(status: &ClusterStatus<'_>, result: &PollResult) -> Markup {
     let api = format!("/api/v1/clusters/{}", encode_path_segment(status.name));
-    let causes = Causes::new(&result.check_results, &result.view);
-    let roots = causes.group();
     let shards = group_by_shard(&result.view);
     let facts = ClusterFacts::new(result);
-    let problems = causes.list_problems();
-    let headline = Headline::new(result, &problems);
+    let headline = Headline::new(result);
 
     html! {
-        (render_verdict(status, result, &headline, problems.len()))
+        (render_verdict(status, result, &headline))
         (signals::render_section(result, &facts, status.is_stale()))
         (render_overview(result, &facts.signals, status))
-        (findings::render_section(&causes, &roots, &headline, result, &api, status.now))
+        (findings::render_section(&headline, result, &api, status.now))
         (incidents::render_remaining_steps(status))
         (migrations::render_section(result))
         (shards::render_section(result, &facts))
@@ -75,13 +72,8 @@ fn render_content(status: &ClusterStatus<'_>, result: &PollResult) -> Markup {
     }
 }
 
-fn render_verdict(
-    status: &ClusterStatus<'_>,
-    result: &PollResult,
-    headline: &Headline<'_>,
-    problems: usize,
-) -> Markup {
-    let others = headline.count_others(problems);
+fn render_verdict(status: &ClusterStatus<'_>, result: &PollResult, headline: &Headline<'_>) -> Markup {
+    let others = headline.count_others(result);
     let verdict = status.verdict();
     let impact = if status.is_stale() { None } else { impact::format_impact(result) };
 
@@ -92,13 +84,13 @@ fn render_verdict(
                 p.bad { "Stale data: polling has stopped, the last poll was " (render_time_ago(result.view.polled_at, status.now)) ". See the log of the exporter." }
             }
             p.headline { (headline.render()) }
-            @if let Headline::Finding(finding) = headline {
+            @if let Headline::Finding(OpenFinding { finding, .. }) = headline {
                 @if !finding.details().is_empty() { p { bdi { (truncate(finding.details())) } } }
             }
             @if let Some(impact) = impact {
                 p.bad { (impact) "." }
             }
-            @if let Headline::Finding(finding) = headline { (render_changes(&finding.changes)) }
+            @if let Headline::Finding(OpenFinding { finding, .. }) = headline { (render_changes(&finding.changes)) }
             @if let Headline::Reshard(_) = headline {
                 p { "It needs no action." }
             } @else if let Some(reshard) = open_migrations::format_running_reshard(result) {

@@ -19,8 +19,9 @@ use rce_cluster::model::plural::format_count;
 use rce_cluster::model::time::Now;
 use rce_cluster::parse::client_list::RedirectedClients;
 use rce_cluster::parse::slow_log::SlowCommand;
-use rce_diagnosis::advice::{Causes, EffectKind, MarkedStep, RootCause, ShellCommand, has_commands};
+use rce_diagnosis::advice::{EffectKind, MarkedStep, Reader, ShellCommand, has_commands};
 use rce_diagnosis::checks::CheckResult;
+use rce_diagnosis::problems::{OpenFinding, RootCause};
 
 /// Number of findings per check that are visible without unfolding.
 const EXPANDED_FINDINGS: usize = 3;
@@ -42,15 +43,9 @@ const STEPS_STAY: &str =
     "The last steps stay on this page when the finding ends. The exporter cannot see saves and restores.";
 
 /// Renders the section. `api` is the path of the cluster in the JSON API.
-pub(super) fn render_section(
-    causes: &Causes<'_>,
-    roots: &[RootCause<'_>],
-    headline: &Headline<'_>,
-    result: &PollResult,
-    api: &str,
-    now: Now,
-) -> Markup {
-    let section = FindingsSection { causes, headline, result, api, now };
+pub(super) fn render_section(headline: &Headline<'_>, result: &PollResult, api: &str, now: Now) -> Markup {
+    let section = FindingsSection { headline, result, api, now };
+    let roots = result.problems.list_root_causes();
     let has_p1 = roots.iter().any(|root| root.check_result.severity == Severity::P1);
     let (folded, unfolded): (Vec<_>, Vec<_>) =
         roots.iter().partition(|root| has_p1 && root.check_result.severity == Severity::P3);
@@ -73,7 +68,6 @@ pub(super) fn render_section(
 }
 
 struct FindingsSection<'a> {
-    causes: &'a Causes<'a>,
     headline: &'a Headline<'a>,
     result: &'a PollResult,
     api: &'a str,
@@ -108,15 +102,16 @@ impl FindingsSection<'_> {
 
     fn render_check(&self, check_result: &CheckResult) -> Markup {
         let check = check_result.check;
-        let findings = check_result.state.findings();
-        let oldest = check_result.since.iter().min().copied().unwrap_or(self.now.monotonic);
+        let findings = self.result.problems.list_consequences_last(check);
+        let first = findings[0];
+        let oldest = findings.iter().map(|open| open.since).fold(first.since, Ord::min);
 
-        let (own, explained) = self.causes.separate_consequences(check_result);
-        let expanded = if own.is_empty() { explained.len() } else { own.len() }.min(EXPANDED_FINDINGS);
-        let order = Vec::from_iter(own.iter().chain(&explained).copied().take(MAX_FINDINGS));
-        let hidden = findings.len() - order.len();
-        let is_described_above = findings[order[0]].carries_group
-            || (self.headline.is_about(&findings[order[0]]) && format_impact(self.result).is_some());
+        // Consequences are expanded only if the check has no other findings.
+        let alike = findings.iter().take_while(|open| open.is_consequence() == first.is_consequence());
+        let expanded = alike.count().min(EXPANDED_FINDINGS);
+        let hidden = findings.len().saturating_sub(MAX_FINDINGS);
+        let is_described_above = first.finding.carries_group
+            || (self.headline.is_about(first) && format_impact(self.result).is_some());
 
         html! {
             div.title {
@@ -126,11 +121,11 @@ impl FindingsSection<'_> {
                 a.runbook href={ "/runbooks/" (check.code) } { "Runbook" span.hidden { " of " (check.code) } }
             }
             @if !is_described_above { p.summary { (check.summary) } }
-            @for (position, n) in order[..expanded].iter().enumerate() { (self.render_finding(check_result, *n, position)) }
+            @for (position, open) in findings[..expanded].iter().enumerate() { (self.render_finding(*open, position)) }
             @if findings.len() > expanded {
                 details #{ "more-" (check.code) } {
                     summary { (format_count(findings.len() - expanded, "more finding")) }
-                    @for (position, n) in order.iter().enumerate().skip(expanded) { (self.render_finding(check_result, *n, position)) }
+                    @for (position, open) in findings.iter().enumerate().take(MAX_FINDINGS).skip(expanded) { (self.render_finding(*open, position)) }
                     @if hidden > 0 { p { "And " (hidden) " more: " a href=(self.api) { "all as JSON" } "." } }
                 }
             }
@@ -138,23 +133,23 @@ impl FindingsSection<'_> {
         }
     }
 
-    /// Renders the finding with index `n` of a check, which has this position on the page.
-    fn render_finding(&self, check_result: &CheckResult, n: usize, position: usize) -> Markup {
-        let finding = &check_result.state.findings()[n];
-        let since = check_result.since.get(n).copied().unwrap_or(self.now.monotonic);
+    /// Renders a finding that has this position among those of its check on the page.
+    fn render_finding(&self, open: OpenFinding<'_>, position: usize) -> Markup {
+        let OpenFinding { id, result: check_result, finding, since, .. } = open;
+        let is_in_headline = self.headline.is_about(open);
         let has_others = check_result.state.findings().len() > 1 && !finding.carries_group;
 
         html! {
             div.subject {
-                @if has_others || !self.headline.is_about(finding) {
+                @if has_others || !is_in_headline {
                     p {
                         b { bdi { (truncate(&finding.headline)) } }
-                        @if !self.headline.is_about(finding) { " " bdi { (truncate(finding.details())) } }
+                        @if !is_in_headline { " " bdi { (truncate(finding.details())) } }
                         @if has_others { " " span.quiet { (render_duration(since, self.now)) } }
                     }
                 }
                 @if let Some(impact) = find_own_impact(self.result, finding) { p { (impact) "." } }
-                @if !self.headline.is_about(finding) { (render_changes(&finding.changes)) }
+                @if !is_in_headline { (render_changes(&finding.changes)) }
                 @for (_, clients) in finding.evidence.iter().filter(|(name, _)| *name == RedirectedClients::EVIDENCE) {
                     p { "Clients: " b { (render_value(clients)) } }
                 }
@@ -162,9 +157,9 @@ impl FindingsSection<'_> {
                     div { "Slow commands: " b { (render_value(commands)) } }
                 }
                 @if position < DETAILED_FINDINGS {
-                    (self.render_steps(check_result, n))
+                    (self.render_steps(open))
                     @if list_shown_evidence(finding).next().is_some() {
-                        details #{ "evidence-" (check_result.check.code) "-" (n) } {
+                        details #{ "evidence-" (check_result.check.code) "-" (id.position) } {
                             summary { "Evidence" }
                             (render_evidence(finding))
                         }
@@ -176,39 +171,37 @@ impl FindingsSection<'_> {
 
     /// Renders the steps for a finding. They are collapsed if an earlier finding of the check already shows the steps for the same
     /// situation.
-    fn render_steps(&self, check_result: &CheckResult, n: usize) -> Markup {
-        let findings = check_result.state.findings();
-        let finding = &findings[n];
-        if self.causes.find_replacement(check_result, finding).is_some() {
-            let (cause, _) = self.causes.find_root(check_result, finding);
-            let code = cause.check.code;
+    fn render_steps(&self, open: OpenFinding<'_>) -> Markup {
+        let PollResult { problems, view, .. } = self.result;
+        let OpenFinding { result: check_result, finding, .. } = open;
+        if problems.find_replacement(open, view).is_some() {
+            let code = problems.find_root(open, view).result.check.code;
             return html! { p.quiet { "First follow the steps of " a href={ "#check-" (code) } { (code) } "." } };
         }
 
-        let steps = self.causes.find_safe_steps(check_result, finding);
-        let id = format!("{}-{n}", check_result.check.code);
-        let login = if has_commands(&steps) { self.result.view.operator.describe_login() } else { None };
+        let steps = problems.find_safe_steps(open, view, Reader::Person);
+        let id = format!("{}-{}", check_result.check.code, open.id.position);
+        let login = if has_commands(&steps) { view.operator.describe_login() } else { None };
         let list = html! {
             @if let Some(login) = &login { p.quiet { (runbook_pages::render_step(login)) } }
-            ol { (render_step_items(&steps, &self.result.view)) }
+            ol { (render_step_items(&steps, view)) }
             @if steps.iter().any(|it| matches!(it.effect.kind, EffectKind::Restore)) && check_result.severity != Severity::P3 { p.quiet { (STEPS_STAY) } }
-            @if let Some(last_resort) = self.causes.find_last_resort(check_result, finding) {
+            @if let Some(last_resort) = open.find_last_resort(view, Reader::Person) {
                 details.last-resort #{ "last-resort-" (id) } {
                     summary { b { "Last resort:" } " " (runbook_pages::render_step(&last_resort.text)) }
-                    ol type="a" { (render_step_items(&last_resort.steps, &self.result.view)) }
+                    ol type="a" { (render_step_items(&last_resort.steps, view)) }
                 }
             }
         };
 
-        let mut with_steps = findings[..n]
-            .iter()
-            .filter(|before| self.causes.find_replacement(check_result, before).is_none());
-        let is_repeated = with_steps.any(|before| {
+        let earlier = problems.list_findings_of(check_result.check).take(open.id.position);
+        let mut with_steps = earlier.filter(|before| problems.find_replacement(*before, view).is_none());
+        let is_repeated = with_steps.any(|OpenFinding { finding: before, .. }| {
             before.situation == finding.situation && before.carries_group == finding.carries_group
         });
         html! {
             @if is_repeated {
-                details.steps #{ "steps-" (check_result.check.code) "-" (n) } { summary { "Steps" } (list) }
+                details.steps #{ "steps-" (id) } { summary { "Steps" } (list) }
             } @else if !steps.is_empty() {
                 div.steps { h4 { "Steps" } (list) }
             }

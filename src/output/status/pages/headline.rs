@@ -7,13 +7,13 @@ use super::html::truncate;
 use crate::status::facts::open_migrations::format_running_reshard;
 use crate::status::facts::verdict::{Verdict, compute_verdict};
 use rce_analysis::poll_result::PollResult;
-use rce_cluster::model::finding::{CHANGED_AT_SAME_TIME, Change, Finding, Severity};
-use rce_diagnosis::checks::CheckResult;
+use rce_cluster::model::finding::{CHANGED_AT_SAME_TIME, Change, Severity};
+use rce_diagnosis::problems::OpenFinding;
 
 /// What matters most about a cluster now.
 pub(super) enum Headline<'a> {
     /// The worst finding of the worst root cause.
-    Finding(&'a Finding),
+    Finding(OpenFinding<'a>),
     /// Slots move, and nothing is urgent.
     Reshard(String),
     Healthy,
@@ -22,16 +22,15 @@ pub(super) enum Headline<'a> {
 }
 
 impl<'a> Headline<'a> {
-    /// Chooses the headline. `problems` are the findings that no other finding explains, worst first.
-    pub(super) fn new(result: &PollResult, problems: &[(&'a CheckResult, &'a Finding)]) -> Self {
+    pub(super) fn new(result: &'a PollResult) -> Self {
         let verdict = compute_verdict(result);
         if matches!(verdict, Verdict::Ok | Verdict::Firing(Severity::P3))
             && let Some(reshard) = format_running_reshard(result)
         {
             return Self::Reshard(reshard);
         }
-        match problems.first() {
-            Some((_, finding)) => Self::Finding(finding),
+        match result.problems.list_unexplained().next() {
+            Some(worst) => Self::Finding(worst),
             None if verdict == Verdict::Ok => Self::Healthy,
             None => Self::Unknown,
         }
@@ -43,21 +42,21 @@ impl<'a> Headline<'a> {
 
     fn as_str(&self) -> &str {
         match self {
-            Self::Finding(finding) => &finding.headline,
+            Self::Finding(open) => &open.finding.headline,
             Self::Reshard(text) => text,
             Self::Healthy => "No problems found.",
             Self::Unknown => "Unknown: too few nodes replied to judge the cluster.",
         }
     }
 
-    /// Counts the problems that the headline does not describe. `problems` is the total number of problems.
-    pub(super) fn count_others(&self, problems: usize) -> usize {
-        problems - usize::from(matches!(self, Self::Finding(_)))
+    /// Counts the findings that neither the headline describes nor another finding explains.
+    pub(super) fn count_others(&self, result: &PollResult) -> usize {
+        result.problems.list_unexplained().count() - usize::from(matches!(self, Self::Finding(_)))
     }
 
     /// Whether this is the headline of this finding.
-    pub(super) fn is_about(&self, finding: &Finding) -> bool {
-        matches!(self, Self::Finding(own) if std::ptr::eq(*own, finding))
+    pub(super) fn is_about(&self, open: OpenFinding<'_>) -> bool {
+        matches!(self, Self::Finding(own) if own.id == open.id)
     }
 }
 

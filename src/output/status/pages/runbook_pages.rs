@@ -30,7 +30,7 @@ pub fn write_runbook_for_clusters(check: &Check, clusters: &[ClusterStatus<'_>])
         let link = format!("[{name}](/clusters/{})", utf8_percent_encode(cluster.name, NON_ALPHANUMERIC));
         let mut add = |note: String| notes.entry(note).or_default().push(link.clone());
 
-        let Some(result) = poll.check_results.iter().find(|result| result.check.is(check)) else {
+        let Some(result) = poll.problems.find_result(check.code) else {
             add("Disabled for".to_owned());
             continue;
         };

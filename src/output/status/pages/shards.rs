@@ -94,7 +94,7 @@ fn render_shard_heading(shard: &ShardFacts<'_>) -> Markup {
 /// Returns the codes of the checks with a finding about a node, by the label of the node.
 fn checks_by_node(result: &PollResult) -> BTreeMap<&str, Vec<&'static str>> {
     let mut checks: BTreeMap<&str, Vec<&'static str>> = BTreeMap::new();
-    for check_result in &result.check_results {
+    for check_result in result.problems.check_results() {
         for node in check_result.state.findings().iter().flat_map(|finding| &finding.subject.nodes) {
             let codes = checks.entry(node).or_default();
             if !codes.contains(&check_result.check.code) {

@@ -18,7 +18,6 @@ use rce_analysis::poll_result::PollResult;
 use rce_analysis::signals::{Signal, Signals};
 use rce_cluster::model::finding::Severity;
 use rce_cluster::model::plural::{choose_form, format_count};
-use rce_diagnosis::advice::Causes;
 
 /// Seconds between two refreshes until a cluster has a result with its own interval.
 const DEFAULT_REFRESH_SECONDS: f64 = 5.0;
@@ -124,17 +123,15 @@ fn render_state(result: &PollResult, status: &ClusterStatus<'_>) -> Markup {
 
 /// The headline, and the number of findings by severity without those that are consequences of others.
 fn render_headline(result: &PollResult) -> Markup {
-    let all = Causes::new(&result.check_results, &result.view);
-    let causes = all.group();
+    let causes = result.problems.list_root_causes();
     let counts = Severity::ALL.into_iter().filter_map(|severity| {
         let count = causes.iter().filter(|cause| cause.check_result.severity == severity).count();
         (count > 0).then(|| format!("{count} {}", severity.as_str()))
     });
     let counts: Vec<String> = counts.collect();
 
-    let problems = all.list_problems();
-    let headline = Headline::new(result, &problems);
-    let others = headline.count_others(problems.len());
+    let headline = Headline::new(result);
+    let others = headline.count_others(result);
 
     html! {
         (headline.render())

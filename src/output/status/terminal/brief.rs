@@ -167,7 +167,8 @@ fn add_migrations(screen: &mut Screen<'_>, result: &PollResult) {
     }
 
     let is_stalled = result
-        .check_results
+        .problems
+        .check_results()
         .iter()
         .any(|it| it.check.is(&MIGRATION_STALLED) && !it.state.findings().is_empty());
     let mut migrations = format_migrations(result);

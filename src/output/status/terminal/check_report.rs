@@ -1,7 +1,6 @@
 //! The report of `check` as text: causes before their consequences, and of each what is wrong, the steps, then the evidence.
 
 use std::fmt::Write;
-use std::sync::Arc;
 
 use itertools::Itertools;
 
@@ -28,6 +27,7 @@ use rce_cluster::model::formats::{format_seconds, join_first};
 use rce_cluster::model::plural::format_count;
 use rce_diagnosis::advice::{self, MarkedStep, Reader, ShellCommand};
 use rce_diagnosis::checks::{CheckResult, Note};
+use rce_diagnosis::problems::OpenFinding;
 
 /// The remark below the steps of a problem whose other nodes need different steps.
 pub(super) const STEPS_OF_FIRST_NODE: &str =
@@ -120,8 +120,8 @@ pub(super) fn write_table(out: &mut String, result: &PollResult, options: &TextO
 fn write_unreachable_seeds(out: &mut String, result: &PollResult, options: &TextOptions) -> std::fmt::Result {
     for problem in list_problems(result) {
         let first = &problem.findings[0];
-        writeln!(out, "\n{}", options.paint_check(first.check_result))?;
-        writeln!(out, "  {}", options.paint_summary(first.finding))?;
+        writeln!(out, "\n{}", options.paint_check(first.open.result))?;
+        writeln!(out, "  {}", options.paint_summary(first.open.finding))?;
         for advice in list_seed_advice(&result.view) {
             write_line(out, &format!("  {advice}"))?;
         }
@@ -130,7 +130,7 @@ fn write_unreachable_seeds(out: &mut String, result: &PollResult, options: &Text
         if let Some(consequences) = describe_consequences(&problem.consequences) {
             writeln!(out, "  {consequences}")?;
         }
-        writeln!(out, "  runbook: {}/runbooks/{}", options.exporter_url, first.check_result.check.code)?;
+        writeln!(out, "  runbook: {}/runbooks/{}", options.exporter_url, first.open.result.check.code)?;
     }
     writeln!(out)
 }
@@ -141,7 +141,7 @@ pub(super) fn write_all_findings(
     options: &TextOptions,
 ) -> std::fmt::Result {
     let mut findings = findings_by_severity(result, Reader::Person);
-    findings.retain(|reported| reported.finding.group.is_none() || reported.cause.is_none());
+    findings.retain(|reported| reported.open.group.is_none() || reported.cause.is_none());
 
     let groups = group_findings(findings, &result.view);
     let has_commands = groups.iter().any(|group| advice::has_commands(&group[0].steps));
@@ -197,7 +197,8 @@ fn write_findings(
     result: &PollResult,
     options: &TextOptions,
 ) -> std::fmt::Result {
-    let ReportedFinding { check_result, finding, since, cause, steps, last_resort, .. } = &group[0];
+    let ReportedFinding { open, cause, steps, last_resort, .. } = &group[0];
+    let OpenFinding { result: check_result, finding, since, .. } = open;
     let code = check_result.check.code;
     let duration = match result.view.polled_at.seconds_since(*since) {
         age if age <= 0.0 => String::new(),
@@ -235,7 +236,7 @@ fn write_findings(
     }
 
     if finding.carries_group {
-        write_parts(out, finding, result)?;
+        write_parts(out, open, result)?;
     }
     if list_shown_evidence(finding).next().is_some() {
         writeln!(out, "  evidence{}:", if group.len() > 1 { " of the first node" } else { "" })?;
@@ -252,13 +253,10 @@ fn write_findings(
 
 /// Writes an "also" line for each check with further findings in the same group of failed nodes. `carrier` is the finding that has the
 /// group's summary.
-fn write_parts(out: &mut String, carrier: &Finding, result: &PollResult) -> std::fmt::Result {
-    let group = carrier.group.as_ref().map(Arc::as_ptr);
-    for CheckResult { check, severity, state, .. } in &result.check_results {
-        let parts = state
-            .findings()
-            .iter()
-            .filter(|it| !it.carries_group && it.group.as_ref().map(Arc::as_ptr) == group);
+fn write_parts(out: &mut String, carrier: &OpenFinding<'_>, result: &PollResult) -> std::fmt::Result {
+    for CheckResult { check, severity, .. } in result.problems.check_results() {
+        let in_group = result.problems.list_findings_of(check).filter(|open| open.shares_group(carrier));
+        let parts = in_group.map(|open| open.finding).filter(|finding| !finding.carries_group);
         let places = parts.map(|part| {
             part.subject
                 .nodes

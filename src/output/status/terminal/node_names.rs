@@ -62,7 +62,7 @@ fn shorten_name(view: &ClusterView, member: &Member) -> Option<String> {
 
 /// Returns `winner` or `loser` for each side of a split brain.
 pub(super) fn find_sides(result: &PollResult) -> BTreeMap<NodeId, &'static str> {
-    let splits = result.check_results.iter().filter(|it| it.check.is(&SPLIT_BRAIN));
+    let splits = result.problems.check_results().iter().filter(|it| it.check.is(&SPLIT_BRAIN));
 
     let mut sides = BTreeMap::new();
     for finding in splits.flat_map(|it| it.state.findings()) {

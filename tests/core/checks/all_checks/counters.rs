@@ -83,7 +83,7 @@ fn resets_and_missed_polls_of_a_node_without_a_problem_make_no_check_unknown() {
     let commands = |count: &str| healthy().info("r2", "total_commands_processed", count);
     let list_unknown = |last_two: [Cluster; 2]| {
         let checked = poll_all(&[vec![commands("900"); 3], last_two.to_vec()].concat());
-        let codes = checked.0.check_results.iter().map(|result| result.check.code);
+        let codes = checked.0.problems.check_results().iter().map(|result| result.check.code);
         Vec::from_iter(codes.filter(|code| !checked.unknown(code).is_empty()))
     };
 

@@ -49,8 +49,7 @@ fn list_events(checked: &CheckedPoll) -> Vec<Event> {
 }
 
 fn since(checked: &CheckedPoll, code: &str) -> Vec<u64> {
-    let result = checked.0.check_results.iter().find(|result| result.check.code == code).unwrap();
-    result.since.iter().map(|at| at.duration_since(START).as_secs()).collect()
+    checked.open_findings(code).iter().map(|open| open.since.duration_since(START).as_secs()).collect()
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! A former primary returns without a copy only if the polls show that its successor has all its writes.
 
-use rce_diagnosis::advice::find_last_resort;
+use rce_diagnosis::advice::Reader;
 
 use crate::checks::polls::healthy;
 use crate::checks::timeline::{Timeline, failed, restarted, with_keys};
@@ -113,8 +113,7 @@ fn former_primary_does_not_rely_on_a_hold_after_a_reshard() {
 }
 
 fn list_last_resort(checked: &CheckedPoll, code: &str) -> Vec<String> {
-    let result = checked.0.check_results.iter().find(|result| result.check.code == code).unwrap();
-    let last_resort = find_last_resort(result, checked.finding(code), &checked.0.view).unwrap();
+    let last_resort = checked.open_finding(code).find_last_resort(&checked.0.view, Reader::Program).unwrap();
     last_resort.steps.into_iter().map(|marked| marked.step.text).collect()
 }
 

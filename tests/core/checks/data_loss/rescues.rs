@@ -76,7 +76,7 @@ fn play(healthy: Cluster, changes: &[Change]) -> CheckedPoll {
 
 /// Whether the steps save keys, and offer to restore them. Every scenario fails if a step restores keys by itself.
 fn is_rescued(checked: &CheckedPoll, code: &str) -> bool {
-    let result = checked.0.check_results.iter().find(|it| it.check.code == code).unwrap();
+    let result = checked.0.problems.find_result(code).unwrap();
     let steps = find_marked_steps(result, &checked.findings(code)[0], &checked.0.view);
     steps.iter().any(|marked| marked.step.text.starts_with("Decide whether to restore"))
 }

@@ -193,7 +193,7 @@ fn poll_in_the_middle_of_a_handover_does_not_hide_it() {
 
     for middle in [halfway, both] {
         let during = poll_all(&[healthy(), middle.clone()]);
-        let problems = during.0.check_results.iter().filter(|it| !it.state.findings().is_empty());
+        let problems = during.0.problems.check_results().iter().filter(|it| !it.state.findings().is_empty());
         let pages = problems.filter(|it| it.severity == Severity::P1).map(|it| it.check.code);
         assert_eq!(Vec::from_iter(pages), [""; 0]);
         assert!(during.0.alerts.iter().all(|alert| !alert.is_due || alert.is_planned == Some(true)));

@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use rce_cluster::model::event_log::Event;
 use rce_cluster::parse::parse_redirected_clients;
-use rce_diagnosis::advice::Causes;
 
 use crate::common::analyzed_replies::{exposition, samples};
 use crate::common::scenario::{Analyzer, CheckedPoll, evidence};
@@ -152,7 +151,7 @@ fn missing_traffic_comes_before_the_failed_node() {
 
     let checked = traffic.promote("r1").run(120, &[]);
 
-    let roots = Causes::new(&checked.0.check_results, &checked.0.view).group();
+    let roots = checked.0.problems.list_root_causes();
     let first_roots = Vec::from_iter(roots.iter().take(2).map(|it| it.check_result.check.code));
     assert_eq!(first_roots, [CODE, "node_failed"]);
 }

@@ -1,6 +1,5 @@
 //! Steps that outlast their finding stay in the record.
 
-use rce_diagnosis::advice::Causes;
 use rce_output::status;
 use serde_json::Value as Json;
 
@@ -26,9 +25,7 @@ fn restore_after_a_split_brain_stays_in_the_record() {
     let during = shop.poll(split, &USUAL, &USUAL, 14);
     assert_eq!(list_steps(&during), [Json::Null; 0]);
 
-    let result = during.0.check_results.iter().find(|result| result.check.code == "split_brain").unwrap();
-    let steps = Causes::new(&during.0.check_results, &during.0.view)
-        .find_safe_steps(result, during.finding("split_brain"));
+    let steps = during.safe_steps("split_brain");
     let lines = Vec::from_iter(steps.iter().flat_map(|marked| &marked.step.commands).map(|it| &it.line));
     let restore =
         *lines.iter().find(|line| line.contains("MIGRATE") || line.contains("repair restore")).unwrap();

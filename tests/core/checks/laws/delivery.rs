@@ -16,6 +16,7 @@ use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::finding::{CheckState, Finding, Severity};
 use rce_cluster::model::time::MonotonicTime;
 use rce_diagnosis::checks::{CHECKS, Check, CheckResult};
+use rce_diagnosis::problems::Problems;
 
 use crate::common::scenario::Analyzer;
 use crate::common::simulated_cluster::Cluster;
@@ -88,14 +89,7 @@ fn evaluate(check: &'static Check, problems: &[Problem], second: u64, start: Mon
     } else {
         CheckState::from_findings(findings)
     };
-    CheckResult {
-        check,
-        severity: check.severity,
-        hold: check.hold,
-        is_hold_configured: false,
-        state,
-        since: Vec::new(),
-    }
+    CheckResult { check, severity: check.severity, hold: check.hold, is_hold_configured: false, state }
 }
 
 impl Night {
@@ -121,7 +115,7 @@ impl Night {
             view.polled_at = start.plus(Duration::from_secs(second));
             let results =
                 Vec::from_iter(checks.iter().map(|check| evaluate(check, &problems, second, start)));
-            apply_decisions(&mut firing, history.decide_alerts(&results, view));
+            apply_decisions(&mut firing, history.decide_alerts(&Problems::new(results, view), view));
 
             let active = list_active(&firing);
             active_since.retain(|name, _| active.contains(name));

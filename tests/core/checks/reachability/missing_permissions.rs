@@ -221,8 +221,13 @@ fn healthy_cluster_of_every_recorded_version_is_ok_with_the_rules_that_all_versi
 
         let checked = Analyzer::new().replies(&nodes);
 
-        let firing: Vec<_> =
-            checked.0.check_results.iter().filter(|j| matches!(j.state, CheckState::Firing(_))).collect();
+        let firing: Vec<_> = checked
+            .0
+            .problems
+            .check_results()
+            .iter()
+            .filter(|j| matches!(j.state, CheckState::Firing(_)))
+            .collect();
         assert!(firing.is_empty(), "{state}: {firing:#?}");
         assert_eq!(check_report::compute_verdict(&checked.0), check_report::Verdict::Ok, "{state}");
 

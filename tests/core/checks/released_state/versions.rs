@@ -76,7 +76,7 @@ fn released_files_fill_every_tracker_and_have_every_kind_of_event() {
             }
 
             let (mut history, polled_at) = restore(&file);
-            let log = history.record_findings(&mut [], &Default::default(), polled_at);
+            let log = history.record_findings(&mut Default::default(), &Default::default(), polled_at);
             kinds.extend(log.newest_first().iter().map(|logged| logged.event.kind()));
         }
 

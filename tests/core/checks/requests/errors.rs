@@ -149,7 +149,7 @@ fn code_of_a_script_appears_nowhere() {
     let checked = change(&USUAL, &usual_and(&[Failed("eval", "alice@example.com", 20.0)]));
 
     assert!(describe(&checked).1.contains("have an error code of a script or module"));
-    assert!(!format!("{:?}", checked.0.check_results).contains("alice"));
+    assert!(!format!("{:?}", checked.0.problems.check_results()).contains("alice"));
 }
 
 #[test]

@@ -72,7 +72,7 @@ fn cut_off_replica_is_reconnected_before_it_gets_the_slots_that_it_did_not_take(
 
         let findings = checked.findings(CHECK);
         let left_behind = findings.iter().find(|it| it.situation == "slots_were_left_behind").unwrap();
-        let result = checked.0.check_results.iter().find(|result| result.check.code == CHECK).unwrap();
+        let result = checked.0.problems.find_result(CHECK).unwrap();
         let steps = find_marked_steps(result, left_behind, &checked.0.view);
 
         assert!(steps[0].step.text.starts_with("Open the cluster bus ports"), "{steps:#?}");

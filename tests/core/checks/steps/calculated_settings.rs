@@ -3,7 +3,7 @@
 use crate::common::scenario::{self, Analyzer, CheckedPoll, analyze, analyze_second, steps};
 use crate::common::simulated_cluster::{Cluster, Link};
 use rce_analysis::poll_result::PollResult;
-use rce_diagnosis::advice::{Causes, find_steps};
+use rce_diagnosis::advice::find_steps;
 use std::time::Duration;
 
 const POLL: Duration = Duration::from_secs(5);
@@ -127,8 +127,8 @@ fn differing_settings_get_the_value_of_the_primary_or_of_most_nodes() {
 #[test]
 fn each_change_of_a_setting_has_its_own_caution() {
     let list_comments = |cluster: Cluster| {
-        let PollResult { check_results, view, .. } = analyze(&cluster).0;
-        let drift = check_results.iter().find(|it| it.check.code == "config_drift").unwrap();
+        let PollResult { problems, view, .. } = analyze(&cluster).0;
+        let drift = problems.find_result("config_drift").unwrap();
 
         let first = find_steps(drift, &drift.state.findings()[0], &view).remove(0);
         assert!(!first.text.contains("VALUE"), "{}", first.text);
@@ -267,13 +267,8 @@ fn repeated_full_syncs_do_not_hide_that_the_primary_is_empty() {
         cluster.link("r1", Link::Down { seconds: n * 5 + 30 }).info("m1", "db0", "keys=0,expires=0,avg_ttl=0")
     };
 
-    let PollResult { check_results, view, .. } = with_full_syncs(0, empty).0;
-    let causes = Causes::new(&check_results, &view);
-
-    let find_cause = |code: &str| {
-        let found = check_results.iter().find(|result| result.check.code == code).unwrap();
-        causes.find(found, &found.state.findings()[0]).map(|cause| cause.check.code)
-    };
+    let checked = with_full_syncs(0, empty);
+    let find_cause = |code: &str| checked.preceding_check(checked.open_findings(code)[0]);
 
     assert_eq!(find_cause("replica_link_down"), None);
     assert_eq!(find_cause("resync_loop"), Some("replica_link_down"));

@@ -6,7 +6,7 @@ use crate::common::recommended_commands::CHANGING;
 use crate::common::scenario::{self, Analyzer, CheckedPoll, analyze, analyze_second};
 use crate::common::simulated_cluster::{Cluster, Link, Server};
 use rce_cluster::model::cluster_nodes::FailureFlag;
-use rce_diagnosis::advice::{Causes, find_steps};
+use rce_diagnosis::advice::find_steps;
 
 fn healthy() -> Cluster {
     Cluster::healthy(3, 1)
@@ -127,14 +127,10 @@ fn only_one_finding_about_a_shard_has_steps() {
 
     assert!(checked.firing().contains(&"node_failed"));
 
-    let causes = Causes::new(&checked.0.check_results, &checked.0.view);
-    for check_result in &checked.0.check_results {
-        for finding in check_result.state.findings() {
-            let cause = causes.find(check_result, finding).map(|cause| cause.check.code);
-            let is_the_cause = check_result.check.code == "slots_uncovered";
-            let expected = if is_the_cause { None } else { Some("slots_uncovered") };
-            assert_eq!(cause, expected, "{}", check_result.check.code);
-        }
+    for open in checked.0.problems.list_findings() {
+        let code = open.result.check.code;
+        let expected = if code == "slots_uncovered" { None } else { Some("slots_uncovered") };
+        assert_eq!(checked.preceding_check(open), expected, "{code}");
     }
 }
 
@@ -151,10 +147,7 @@ fn nothing_recommends_to_start_a_node_that_may_have_the_last_copy() {
 
     assert_eq!(checked.finding("data_lost").situation, "silent_replica_may_have_the_keys");
 
-    let causes = Causes::new(&checked.0.check_results, &checked.0.view);
-    let failed = checked.0.check_results.iter().find(|result| result.check.code == "node_failed").unwrap();
-    let cause = causes.find(failed, checked.finding("node_failed")).unwrap();
-    assert_eq!(cause.check.code, "data_lost");
+    assert_eq!(checked.preceding_check(checked.open_finding("node_failed")), Some("data_lost"));
 }
 
 #[test]
@@ -165,7 +158,7 @@ fn no_finding_heals_a_split_brain_before_its_losing_side_is_saved() {
     for (cluster, code) in [(partitioned, "slots_uncovered"), (split, "split_brain")] {
         let checked = analyze(&cluster);
 
-        let result = checked.0.check_results.iter().find(|result| result.check.code == code).unwrap();
+        let result = checked.0.problems.find_result(code).unwrap();
         let steps = find_steps(result, &result.state.findings()[0], &checked.0.view);
         let starts = [
             "Set `cluster-require-full-coverage` to `no`",

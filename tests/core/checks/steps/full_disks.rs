@@ -43,7 +43,7 @@ fn full_disk_of_an_empty_server_is_repaired_before_it_joins() {
     let repair = describe_repair(&cluster, "new");
     checked.assert_steps("replicas_missing", &[&repair, "Save `10.0.0.4:6379` to disk", "Add the server"]);
 
-    let result = checked.0.check_results.iter().find(|it| it.check.code == "replicas_missing").unwrap();
+    let result = checked.0.problems.find_result("replicas_missing").unwrap();
     let steps = find_marked_steps(result, checked.finding("replicas_missing"), &checked.0.view);
     let action = steps[0].action.as_ref().unwrap();
     assert_eq!(action.nodes.concat(), cluster.address("new").to_string());

@@ -33,7 +33,7 @@ fn list_chains() -> [(&'static str, Cluster); 3] {
 
 /// The steps for the second replica.
 fn list_steps(checked: &CheckedPoll) -> Vec<String> {
-    let result = checked.0.check_results.iter().find(|result| result.check.code == CODE).unwrap();
+    let result = checked.0.problems.find_result(CODE).unwrap();
     let finding = checked.findings(CODE).iter().find(|it| it.subject.to_string() == "10.0.0.5:6379").unwrap();
     find_marked_steps(result, finding, &checked.0.view).into_iter().map(|marked| marked.step.text).collect()
 }

@@ -110,7 +110,7 @@ fn describe(result: &PollResult) -> BTreeSet<String> {
         facts.insert(format!("node {rank}: {state:?} {is_local:?} {machine:?}"));
     }
 
-    for check_result in &result.check_results {
+    for check_result in result.problems.check_results() {
         let code = check_result.check.code;
         facts.insert(format!("{code}: {:?}", std::mem::discriminant(&check_result.state)));
         for finding in check_result.state.findings() {

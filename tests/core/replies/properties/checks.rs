@@ -19,12 +19,12 @@ use crate::common::simulated_cluster::{Cluster, Server};
 
 fn poll(replies: &[Replies], polls: u32) -> Arc<PollResult> {
     let result = analyze_replies(replies, AddressTranslator::default(), polls);
-    assert!(!result.check_results.is_empty());
+    assert!(!result.problems.check_results().is_empty());
     result
 }
 
 fn firing(result: &PollResult) -> Vec<&'static str> {
-    let firing = result.check_results.iter().filter(|check_result| is_firing(check_result));
+    let firing = result.problems.check_results().iter().filter(|check_result| is_firing(check_result));
     firing.map(|check_result| check_result.check.code).collect()
 }
 
@@ -35,7 +35,8 @@ fn is_firing(check_result: &CheckResult) -> bool {
 /// Code and result of every check, as text.
 fn result_lines(result: &PollResult) -> Vec<String> {
     result
-        .check_results
+        .problems
+        .check_results()
         .iter()
         .map(|check_result| format!("{}: {:?}", check_result.check.code, check_result.state))
         .collect()
@@ -121,8 +122,8 @@ proptest! {
         let reports = |check_result: &CheckResult| {
             check_result.state.findings().iter().any(|f| f.subject.nodes.iter().any(|node| **node == *label))
         };
-        let reported = less.check_results.iter().any(reports);
-        for (before, after) in whole.check_results.iter().zip(&less.check_results) {
+        let reported = less.problems.check_results().iter().any(reports);
+        for (before, after) in whole.problems.check_results().iter().zip(less.problems.check_results()) {
             let needs_majority = before.check.required_replies == RequiredReplies::Majority;
             let cleared = needs_majority && is_firing(before) && after.state == CheckState::Clear;
             prop_assert!(!cleared || reported, "{} without {}: {:?}", before.check.code, name, before.state);

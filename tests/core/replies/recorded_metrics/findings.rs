@@ -28,7 +28,7 @@ pub(super) fn assert_consistent(result: &PollResult, samples: &Samples, what: &s
     assert_eq!(samples.all("rediscluster_check_firing", &[]).count(), CHECKS.len(), "{what}");
     assert_eq!(samples.all("rediscluster_check_unknown", &[]).count(), CHECKS.len(), "{what}");
 
-    for check_result in &result.check_results {
+    for check_result in result.problems.check_results() {
         let code = check_result.check.code;
         let firing = check_value(samples, "check_firing", code);
         let unknown = check_value(samples, "check_unknown", code);
@@ -138,7 +138,7 @@ fn findings_above_the_limit_are_counted_as_dropped() {
     let result = analyze_replies(&cluster.replies(), AddressTranslator::default(), 1);
 
     let mut subjects = BTreeSet::new();
-    for check_result in &result.check_results {
+    for check_result in result.problems.check_results() {
         for finding in check_result.state.findings() {
             let nodes = &finding.subject.nodes;
             let node = if nodes.len() == 1 { nodes.first().cloned() } else { None };

@@ -23,7 +23,8 @@ pub(super) fn add_unknown_checks(screen: &mut Screen<'_>, result: &PollResult) {
     if compute_verdict(result) == Verdict::Unknown && !result.view.members.is_empty() {
         shown.extend(list_majority_checks(result).filter_map(find_reason));
     } else {
-        let denied = result.check_results.iter().filter(|it| it.check.lacks_settings(&result.view));
+        let denied =
+            result.problems.check_results().iter().filter(|it| it.check.lacks_settings(&result.view));
         shown.extend(denied.filter_map(find_reason));
     }
 

@@ -43,15 +43,15 @@ pub(super) fn add_problems(screen: &mut Screen<'_>, result: &PollResult, has_ste
 /// Adds the name and the headline of a problem, below the verdict on its cluster.
 pub(super) fn add_headline(screen: &mut Screen<'_>, problem: &Problem<'_>) {
     let first = &problem.findings[0];
-    let title = screen.style().paint_check(first.check_result);
-    let headline = screen.style().paint(BOLD, &first.finding.headline);
+    let title = screen.style().paint_check(first.open.result);
+    let headline = screen.style().paint(BOLD, &first.open.finding.headline);
     screen.add_hanging(INDENT, &INDENT.repeat(2), &format!("{title}: {headline}"));
 }
 
 fn add_leading_problem(screen: &mut Screen<'_>, result: &PollResult, problem: &Problem<'_>) {
     let first = &problem.findings[0];
     screen.begin_block();
-    screen.add_line(&screen.style().paint_check(first.check_result));
+    screen.add_line(&screen.style().paint_check(first.open.result));
 
     let summaries = list_summaries(&problem.findings, &result.view);
     for summary in summaries.iter().take(MAX_SUMMARIES) {
@@ -59,14 +59,14 @@ fn add_leading_problem(screen: &mut Screen<'_>, result: &PollResult, problem: &P
     }
     add_number_of_further_findings(screen, &summaries);
 
-    if let Some(impact) = find_own_impact(result, first.finding) {
+    if let Some(impact) = find_own_impact(result, first.open.finding) {
         screen.add_text(INDENT, &format!("{impact}."));
     }
     for advice in list_seed_advice(&result.view) {
         screen.add_text(INDENT, &advice);
     }
 
-    if first.finding.situation == NO_SEED_REPLIES {
+    if first.open.finding.situation == NO_SEED_REPLIES {
         add_test_of_seeds(screen, first);
         return;
     }
@@ -128,14 +128,14 @@ fn add_steps(screen: &mut Screen<'_>, steps: &[MarkedStep], numbers: impl Iterat
 
 /// Adds problems without their steps, check by check.
 fn add_other_problems(screen: &mut Screen<'_>, result: &PollResult, problems: &[Problem<'_>]) {
-    let by_check = problems.iter().map(|problem| (problem.findings[0].check_result.check.code, problem));
+    let by_check = problems.iter().map(|problem| (problem.findings[0].open.result.check.code, problem));
 
     for (position, (_, problems)) in group_by_key(by_check).into_iter().enumerate() {
         if position == 0 {
             screen.begin_block();
         }
 
-        let title = screen.style().paint_check(problems[0].findings[0].check_result);
+        let title = screen.style().paint_check(problems[0].findings[0].open.result);
         let awaited = problems.iter().find_map(|problem| problem.findings[0].cause);
         let mut summaries = Vec::new();
         let mut consequences = Vec::new();

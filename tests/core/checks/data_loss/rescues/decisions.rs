@@ -1,7 +1,6 @@
 //! Fewer keys are no loss if their holder has all writes, and a person decides on every restore.
 
 use rce_cluster::model::cluster_nodes::FailureFlag;
-use rce_diagnosis::advice::{Causes, Reader};
 
 use super::{
     ABSENCES, Change, OLD_HISTORY, START, delete, filled, fork, is_rescued, play, restart, with_history,
@@ -150,10 +149,7 @@ fn list_restores(leave: Change) -> Vec<String> {
     let healthy = with_history(filled(2, false), &["m1", "r1_1", "r1_2"], OLD_HISTORY);
     let checked = play(healthy, &[leave, empty]);
 
-    let result = checked.0.check_results.iter().find(|it| it.check.code == "data_lost").unwrap();
-    let causes = Causes::new(&checked.0.check_results, &checked.0.view);
-    let steps = causes.find_steps_for(Reader::Person, result, checked.finding("data_lost"));
-
+    let steps = checked.safe_steps("data_lost");
     let commands = steps.iter().flat_map(|marked| &marked.step.commands);
     let restores =
         commands.filter(|command| command.line.contains("repair restore") && command.line.contains(".resp"));

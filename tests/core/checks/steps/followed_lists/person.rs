@@ -3,7 +3,7 @@
 use rce_analysis::history::History;
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::finding::{Finding, Subject};
-use rce_diagnosis::advice::{Causes, MarkedStep, Reader};
+use rce_diagnosis::advice::{MarkedStep, Reader};
 use rce_diagnosis::operations::arguments::Operation;
 
 use super::commands::{Failure, run_plain, run_repair};
@@ -96,19 +96,19 @@ impl Person {
         }
 
         let result = self.read_findings();
-        let causes = Causes::new(&result.check_results, &result.view);
         let connected = self.scene.world.list_connected();
-        for (check_result, finding) in causes.list_problems() {
-            let code = check_result.check.code;
+        for open in result.problems.list_unexplained() {
+            let code = open.result.check.code;
             if check.is_some_and(|wanted| wanted != code) || UNRELATED_CHECKS.contains(&code) {
                 continue;
             }
 
-            let attempt = (causes.find_steps_for(Reader::Program, check_result, finding), connected.clone());
+            let steps = result.problems.find_safe_steps(open, &result.view, Reader::Program);
+            let attempt = (steps, connected.clone());
             if !attempt.0.is_empty() && !self.followed.contains(&attempt) {
                 self.followed.push(attempt.clone());
-                let name = name_list(code, finding);
-                return Some(List { name, subject: finding.subject.clone(), steps: attempt.0 });
+                let name = name_list(code, open.finding);
+                return Some(List { name, subject: open.finding.subject.clone(), steps: attempt.0 });
             }
         }
         None
@@ -123,11 +123,10 @@ impl Person {
         }
 
         let result = self.read_findings();
-        let causes = Causes::new(&result.check_results, &result.view);
-        for (check_result, finding) in causes.list_problems() {
-            if name_list(check_result.check.code, finding) == list.name
-                && finding.subject == list.subject
-                && let Some(last_resort) = causes.find_last_resort_for(Reader::Program, check_result, finding)
+        for open in result.problems.list_unexplained() {
+            if name_list(open.result.check.code, open.finding) == list.name
+                && open.finding.subject == list.subject
+                && let Some(last_resort) = open.find_last_resort(&result.view, Reader::Program)
             {
                 self.follow_steps(&format!("the last resort of {}", list.name), &last_resort.steps);
             }
