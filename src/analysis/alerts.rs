@@ -16,6 +16,7 @@ mod open_findings;
 mod open_problems;
 mod reported_nodes;
 mod root_problems;
+mod steady_text;
 mod text;
 mod text_format;
 mod text_limit;

@@ -5,8 +5,7 @@ use std::sync::Arc;
 
 use itertools::Itertools;
 
-use super::open_problems::NEW_FOR;
-use super::text::{MAX_AGE, MIN_TIME};
+use super::steady_text::SteadyText;
 use super::text_format::Parts;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::finding::{Finding, Severity};
@@ -30,15 +29,7 @@ pub struct NodeFinding {
 
 /// Caches the headlines by check and node, so that they change as rarely as the texts of the open problems.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct NodeFindings(BTreeMap<(&'static str, Arc<str>), CachedHeadline>);
-
-#[derive(Clone, Debug)]
-struct CachedHeadline {
-    text: Arc<str>,
-    parts: Parts,
-    written_at: MonotonicTime,
-    compared_at: MonotonicTime,
-}
+pub(crate) struct NodeFindings(BTreeMap<(&'static str, Arc<str>), SteadyText>);
 
 impl NodeFindings {
     /// Returns one row for each node and each check that fires for it.
@@ -69,35 +60,18 @@ impl NodeFindings {
             }
         }
 
-        self.0.retain(|_, headline| view.polled_at.duration_since(headline.compared_at) < MIN_TIME);
+        self.0.retain(|_, headline| headline.is_recent(view.polled_at));
         rows
     }
 
     fn renew(&mut self, open: &OpenFinding<'_>, node: &Member, now: MonotonicTime) -> Arc<str> {
         let key = (open.result.check.code, Arc::clone(&node.label));
-        if let Some(known) = self.0.get(&key)
-            && now.duration_since(known.compared_at) < MIN_TIME
-        {
-            return Arc::clone(&known.text);
-        }
+        let write = || Parts::new(&open.finding.headline, "", &[]);
+        let text = SteadyText::renew(self.0.remove(&key), open.result.severity, open.since, now, write);
 
-        let parts = Parts::new(&open.finding.headline, "", &[]);
-        let is_settled = open.result.severity != Severity::P1 && now.duration_since(open.since) >= NEW_FOR;
-        if let Some(known) = self.0.get_mut(&key)
-            && is_settled
-            && now.duration_since(known.written_at) < MAX_AGE
-            && known.parts.is_like(&parts)
-        {
-            known.compared_at = now;
-            return Arc::clone(&known.text);
-        }
-
-        let text = Arc::from(parts.to_message().headline.as_str());
-        self.0.insert(
-            key,
-            CachedHeadline { text: Arc::clone(&text), parts, written_at: now, compared_at: now },
-        );
-        text
+        let headline = Arc::from(text.message.headline.as_str());
+        self.0.insert(key, text);
+        headline
     }
 }
 

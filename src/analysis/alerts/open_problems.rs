@@ -4,19 +4,14 @@
 use std::collections::BTreeMap;
 use std::iter::once;
 use std::sync::Arc;
-use std::time::Duration;
 
 use super::description::{Description, TextSources};
-use super::text::{MAX_AGE, MIN_TIME};
+use super::steady_text::SteadyText;
 use super::text_format::{Message, Parts};
 use rce_cluster::model::finding::Severity;
 use rce_cluster::model::time::MonotonicTime;
 use rce_diagnosis::advice::Step;
 use rce_diagnosis::problems::OpenFinding;
-
-/// For how long after the start of a problem its text is rewritten even if only its numbers have changed. The first numbers are only just
-/// beyond their limits, and would understate the problem.
-pub(super) const NEW_FOR: Duration = Duration::from_secs(600);
 
 /// A firing check, described by one of its findings.
 #[derive(Clone, Debug)]
@@ -34,16 +29,7 @@ pub struct OpenProblem {
 
 /// The last text of each check. A text is kept after its finding has closed, so that a flapping problem makes few series.
 #[derive(Clone, Debug, Default)]
-pub(super) struct ProblemTexts(BTreeMap<&'static str, ProblemText>);
-
-#[derive(Clone, Debug)]
-struct ProblemText {
-    topic: Topic,
-    parts: Parts,
-    message: Arc<Message>,
-    written_at: MonotonicTime,
-    compared_at: MonotonicTime,
-}
+pub(super) struct ProblemTexts(BTreeMap<&'static str, (Topic, SteadyText)>);
 
 /// The facts that determine the steps of a text. If one of them changes, the text is rewritten at once.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -92,57 +78,42 @@ impl ProblemTexts {
         poll: &TextSources<'_>,
     ) -> Arc<Message> {
         let OpenFinding { result, finding, .. } = worst;
-        let code = result.check.code;
-        let now = poll.view.polled_at;
         let description = Description::new(worst, poll);
-        let cause = description.cause.result.check.code;
         let topic = Topic {
             subject: finding.subject.key(),
             situation: finding.situation,
-            cause,
+            cause: description.cause.result.check.code,
             guard: description.find_guard(),
         };
 
-        let known = self.0.get_mut(code).filter(|known| known.topic == topic);
-        if let Some(known) = known.as_ref().filter(|it| now.duration_since(it.compared_at) < MIN_TIME) {
-            return Arc::clone(&known.message);
-        }
+        let known = self.0.remove(result.check.code).filter(|(known, _)| *known == topic);
+        let known = known.map(|(_, text)| text);
+        let write = || write_text(&description);
+        let text = SteadyText::renew(known, result.severity, since, poll.view.polled_at, write);
 
-        let parts = if !worst.is_consequence() || cause == code {
-            let unexplained = poll.problems.list_findings_of(result.check).filter(|it| !it.is_consequence());
-            let others = unexplained.count().saturating_sub(1);
-            let (_, timeless) = description.write(false);
-            timeless.with_others(others)
-        } else {
-            // A check of the same value with a lower limit has the same headline as its cause. Its title is shown instead.
-            let is_repeated = finding.headline == description.cause.finding.headline;
-            let summary = if is_repeated {
-                &(result.check.write_title(finding, poll.view) + ".")
-            } else {
-                &finding.headline
-            };
-            Parts::new(
-                summary,
-                "",
-                &[Step { text: format!("Follow the steps of {cause}."), commands: Vec::new() }],
-            )
-        };
-
-        let is_settled = result.severity != Severity::P1 && now.duration_since(since) >= NEW_FOR;
-        if let Some(known) = known
-            && is_settled
-            && now.duration_since(known.written_at) < MAX_AGE
-            && known.parts.is_like(&parts)
-        {
-            known.compared_at = now;
-            return Arc::clone(&known.message);
-        }
-
-        let message = parts.to_message();
-        self.0.insert(
-            code,
-            ProblemText { topic, parts, message: Arc::clone(&message), written_at: now, compared_at: now },
-        );
+        let message = Arc::clone(&text.message);
+        self.0.insert(result.check.code, (topic, text));
         message
     }
+}
+
+/// Writes the text of a problem. That of a consequence only refers to the steps of its cause.
+fn write_text(description: &Description<'_>) -> Parts {
+    let Description { problem, cause, poll } = description;
+    let check = problem.result.check;
+
+    if !problem.is_consequence() || !description.has_other_cause() {
+        let unexplained = poll.problems.list_findings_of(check).filter(|open| !open.is_consequence());
+        let (_, timeless) = description.write(false);
+        return timeless.with_others(unexplained.count().saturating_sub(1));
+    }
+
+    // A check of the same value with a lower limit has the same headline as its cause. Its title is shown instead.
+    let headline = if problem.finding.headline == cause.finding.headline {
+        check.write_title(problem.finding, poll.view) + "."
+    } else {
+        problem.finding.headline.clone()
+    };
+    let text = format!("Follow the steps of {}.", cause.result.check.code);
+    Parts::new(&headline, "", &[Step { text, commands: Vec::new() }])
 }
