@@ -402,7 +402,7 @@ fn assert_no_plural_after_one(result: &PollResult) {
     }
 
     for finding in findings {
-        assert_singular_after_one(&finding.summary);
+        assert_singular_after_one(&finding.summary());
         for (_, value) in &finding.evidence {
             assert_no_plural_in_evidence(value);
         }

@@ -125,8 +125,7 @@ impl CarriedFindings {
             let nodes = &last.finding.subject.nodes;
             last.is_carried = result.state.findings().iter().all(|finding| finding.subject.nodes != *nodes);
             if last.is_carried {
-                let summary = format!("{} It has not replied since.", last.finding.summary);
-                missing.push(Finding { summary, ..Finding::clone(&last.finding) });
+                missing.push(Finding::clone(&last.finding).with_details("It has not replied since."));
             }
         }
         missing

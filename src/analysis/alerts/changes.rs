@@ -76,7 +76,7 @@ impl FindingChanges {
                 if finding.lacks_cause
                     && let Some(first) = finding.changes.first()
                 {
-                    finding.summary += &format!(" At the same time, {}", first.describe_as_clause());
+                    finding.add_details(format!("At the same time, {}", first.describe_as_clause()));
                 }
             }
         }

@@ -156,14 +156,14 @@ impl<'a> Description<'a> {
         }
 
         let headline = if self.is_same_problem() {
-            sentences.push(finding.details().to_owned());
+            sentences.push(finding.details.clone());
             &finding.headline
         } else if self.is_same_kind() {
             sentences.push(format!("The steps are those of {}, for {}.", result.check.code, finding.subject));
-            sentences.push(own.details().to_owned());
+            sentences.push(own.details.clone());
             &own.headline
         } else {
-            sentences.push(format!("The steps are those of {}: {}", result.check.code, finding.summary));
+            sentences.push(format!("The steps are those of {}: {}", result.check.code, finding.summary()));
             &own.headline
         };
 

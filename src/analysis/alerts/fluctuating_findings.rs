@@ -170,9 +170,7 @@ impl FluctuatingProblem {
     }
 
     fn repeat_finding(&self) -> Finding {
-        let summary =
-            format!("{} This comes and goes, and the last poll did not show it.", self.finding.summary);
-        Finding { summary, ..self.finding.clone() }
+        self.finding.clone().with_details("This comes and goes, and the last poll did not show it.")
     }
 }
 

@@ -138,7 +138,7 @@ pub struct Incident {
 impl Incident {
     pub(super) fn new(id: u64, first: &OpenFinding<'_>, is_start_known: bool, poll: &PollFacts<'_>) -> Self {
         let check = first.result.check.code.into();
-        let summary = shorten(&first.finding.summary);
+        let summary = shorten(&first.finding.summary());
         let mut incident = Self {
             id,
             severity: first.result.severity,

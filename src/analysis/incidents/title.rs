@@ -108,7 +108,7 @@ impl Incident {
         self.worst = WorstMoment {
             at: poll.view.polled_at,
             check: result.check.code.into(),
-            summary: shorten(&finding.summary),
+            summary: shorten(&finding.summary()),
             share,
             is_alert_due,
             severity: Some(severity),

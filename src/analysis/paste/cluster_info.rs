@@ -58,7 +58,7 @@ fn find_problem(node: &PastedNode) -> Option<(&'static Check, Finding)> {
         let is_alone = node.cluster_number("cluster_known_nodes") == Some(1)
             && node.cluster_field("cluster_size").is_some();
         let alone = if is_alone { KNOWS_NO_OTHER } else { "" };
-        details = format!("It counts {causes}.{refusal}{alone}");
+        details = format!("It counts {causes}.{refusal} {alone}");
         (&SLOTS_UNCOVERED, format!("{count} uncovered, as {label} reports."))
     } else if suspected > 0 {
         let owners = format!(

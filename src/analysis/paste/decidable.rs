@@ -129,7 +129,7 @@ fn add_doubt(mut state: CheckState, certainty: &Certainty) -> CheckState {
         (Certainty::Incomplete(why), _) => return unknown(why),
         (Certainty::Unconfirmed, CheckState::Firing(findings)) => {
             for finding in findings {
-                finding.summary += &format!(" {DOUBT}");
+                finding.add_details(DOUBT);
                 finding.evidence.push(("text_may_be_incomplete", true.into()));
                 finding.situation = situation::NO_SITUATION;
             }

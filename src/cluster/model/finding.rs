@@ -99,10 +99,10 @@ impl From<Finding> for CheckState {
 pub struct Finding {
     /// The nodes, shard or slots that are affected.
     pub subject: Subject,
-    /// The sentences about the problem, with the values.
-    pub summary: String,
-    /// One short sentence with the node and the figure. The summary begins with it.
+    /// One short sentence with the node and the figure.
     pub headline: String,
+    /// The further sentences about the problem, with the values. They follow the headline in the [summary](Self::summary).
+    pub details: String,
     /// How bad the finding is, compared with the other findings of its check: more is worse. The value is 0 if the check has no such
     /// measure.
     pub magnitude: f64,
@@ -179,9 +179,9 @@ pub enum Planning {
 }
 
 impl Finding {
-    /// Creates a finding without evidence and commands. The headline is its whole summary so far.
+    /// Creates a finding without details and evidence.
     pub fn new(subject: Subject, headline: impl Into<String>) -> Self {
-        Self { subject, ..Self::default() }.with_headline(headline)
+        Self { subject, headline: headline.into(), ..Self::default() }
     }
 
     /// Sets how bad the finding is. All findings of a check use the same unit.
@@ -306,7 +306,7 @@ impl Finding {
             finding.group = Some(Arc::clone(&group));
             finding.carries_group = position == 0;
             if finding.carries_group {
-                let own = std::mem::take(&mut finding.summary);
+                let own = finding.summary();
                 *finding = std::mem::take(finding).with_headline(headline).with_details(details);
                 finding.add_host_names(view);
 

@@ -17,8 +17,8 @@ pub(crate) fn assert_headlines_follow_the_rules(result: &PollResult) {
     for check_result in result.problems.check_results() {
         let code = check_result.check.code;
         for finding in check_result.state.findings() {
-            assert!(finding.summary.starts_with(&finding.headline), "{code}: {finding:#?}");
-            assert_rules(code, &finding.headline, finding.details(), &result.view);
+            assert!(finding.summary().starts_with(&finding.headline), "{code}: {finding:#?}");
+            assert_rules(code, &finding.headline, &finding.details, &result.view);
         }
     }
 

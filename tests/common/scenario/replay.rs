@@ -162,7 +162,7 @@ fn assert_nothing_is_taken_for_fine(
         assert!(
             *state != CheckState::Clear || !is_expected,
             "{what}: {code} is clear, but: {}",
-            finding.summary
+            finding.summary()
         );
     }
 }
@@ -172,7 +172,7 @@ fn is_shown(code: &str, finding: &Finding, full: &PollResult, late: &PollResult)
     // Seeds that lead to no or to several clusters do not show which one was meant.
     let is_same_cluster = full.view.ids().eq(late.view.ids());
     let is_about_identity = ["cluster_unreachable", "seeds_disagree", "view_incomplete"].contains(&code);
-    let repeats_earlier_reply = finding.summary.ends_with("It has not replied since.");
+    let repeats_earlier_reply = finding.summary().ends_with("It has not replied since.");
     if repeats_earlier_reply || (is_about_identity && !is_same_cluster) {
         return false;
     }
@@ -260,7 +260,7 @@ fn is_shown(code: &str, finding: &Finding, full: &PollResult, late: &PollResult)
 
 /// Whether a finding is open only because it keeps returning. The replies of this poll do not show it.
 pub(super) fn is_repeated(finding: &Finding) -> bool {
-    finding.summary.ends_with("the last poll did not show it.")
+    finding.summary().ends_with("the last poll did not show it.")
 }
 
 /// Whether a replica with the keys has had no link since its primary started.

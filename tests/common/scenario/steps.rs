@@ -92,7 +92,7 @@ fn assert_finding_has_steps(result: &PollResult, open: OpenFinding<'_>, cluster:
         faults.extend(find_placeholders(step, finding));
         faults.extend(find_faults_of_form(step));
     }
-    assert!(faults.is_empty(), "{code} {:?}: {}\n{faults:#?}", finding.situation, finding.summary);
+    assert!(faults.is_empty(), "{code} {:?}: {}\n{faults:#?}", finding.situation, finding.summary());
 
     PASSED.lock().unwrap().insert(hash);
     let has_own_steps = list_group_roles(finding).is_empty();

@@ -239,7 +239,7 @@ fn texts_of_cause_and_consequence_have_the_commands_of_the_page() {
     for code in ["slots_uncovered", "node_failed"] {
         let alert = checked.0.alerts.iter().find(|alert| alert.check == code).unwrap();
         let text = alert.text.as_deref().unwrap();
-        assert!(text.starts_with(checked.finding(code).summary.split(". ").next().unwrap()), "{text}");
+        assert!(text.starts_with(checked.finding(code).summary().split(". ").next().unwrap()), "{text}");
 
         let shown =
             Vec::from_iter(text.split('`').filter(|part| part.contains("redis-cl")).map(str::to_owned));

@@ -70,7 +70,7 @@ fn lag_and_sync(second: u64, period: u64, last_sync: u64) -> Cluster {
 fn resync_loop_that_has_ended_does_not_explain_the_lag() {
     let checked = poll_until(180, |second| lag_and_sync(second, 20, 80));
 
-    assert!(checked.finding("resync_loop").summary.contains("The last one began at "));
+    assert!(checked.finding("resync_loop").summary().contains("The last one began at "));
     assert_eq!(list_explanations(&checked, "replication_lag_critical"), [None]);
     assert_eq!(list_due(&checked, "replication_lag_critical").len(), 1);
 }
@@ -144,7 +144,7 @@ fn closed_connections_of_applications_do_not_prolong_a_resync_loop() {
         )
     });
 
-    assert!(checked.finding("resync_loop").summary.contains("The last one began at "));
+    assert!(checked.finding("resync_loop").summary().contains("The last one began at "));
 }
 
 fn split_second_shard() -> Cluster {

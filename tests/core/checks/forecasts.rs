@@ -46,7 +46,7 @@ fn leak(cluster: Cluster, at: u64) -> Cluster {
 }
 
 fn assert_summary(checked: &CheckedPoll, code: &str, part: &str) {
-    let summary = &checked.finding(code).summary;
+    let summary = &checked.finding(code).summary();
     assert!(summary.contains(part), "{summary}");
 }
 
@@ -56,7 +56,7 @@ fn memory_forecast_names_limit_time_and_cause() {
     let checked = watch(30, |cluster, at| set(leak(cluster, at), "db0", keys(at)));
 
     assert_eq!(
-        checked.finding(HOURS).summary,
+        checked.finding(HOURS).summary(),
         "Memory of 10.0.0.1:6379 full in about 50 min: 752.0 MB of 1.0 GB (maxmemory). \
          Growth: 300.0 MB an hour, from more keys, in this shard only."
     );
@@ -169,7 +169,7 @@ fn one_node_can_have_two_forecasts() {
         leak(cluster, at).info("m1", "connected_clients", &(7000 + 50 * at).to_string())
     });
 
-    assert!(checked.findings(HOURS)[0].summary.starts_with("Connections"), "the earliest comes first");
+    assert!(checked.findings(HOURS)[0].summary().starts_with("Connections"), "the earliest comes first");
     assert_eq!(samples(&Arc::new(checked.0)).all("rediscluster_node_full_in_seconds", &[]).count(), 2);
 }
 
@@ -277,7 +277,7 @@ fn after_sync(limits: &str, settings: &[(&str, &str, &str)]) -> CheckedPoll {
 #[test]
 fn next_full_sync_fails_if_its_writes_exceed_the_buffer() {
     assert_eq!(
-        after_sync("256000000 0 0", &[]).finding(DAYS).summary,
+        after_sync("256000000 0 0", &[]).finding(DAYS).summary(),
         "The next full sync of 10.0.0.1:6379 will fail. It takes 6 min at 2.0 MB/s of writes, and the buffer holds 256.0 MB."
     );
 

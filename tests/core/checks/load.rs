@@ -32,7 +32,7 @@ fn firing(checked: &CheckedPoll) -> Vec<&'static str> {
 /// Situation and summary of the only finding of a check.
 fn describe<'a>(checked: &'a CheckedPoll, code: &str) -> (&'a str, &'a str) {
     let finding = checked.finding(code);
-    (finding.situation, &finding.summary)
+    (finding.situation, finding.summary().leak())
 }
 
 /// The result 50 seconds after the first primary has got this work.

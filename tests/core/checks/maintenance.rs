@@ -45,7 +45,7 @@ fn replica_may_be_stopped_and_the_answer_names_the_risk() {
     assert_eq!(answer.verdict(), Answer::Yes);
     let risk = &answer.risks[0];
     assert_eq!(risk.code, "no_failover_candidate");
-    assert!(risk.content.summary.contains("do not stop 10.0.0.1:6379"), "{}", risk.content.summary);
+    assert!(risk.content.summary().contains("do not stop 10.0.0.1:6379"), "{}", risk.content.summary());
 
     // With a second replica there is no risk.
     let answer = ask(&Cluster::healthy(3, 2), &["r1_1"]);
@@ -90,7 +90,7 @@ fn whole_shard_must_not_be_stopped() {
     assert_eq!(answer.handovers.len(), 0);
 
     let content = &answer.reasons[0].content;
-    assert!(content.summary.contains("0-5460"), "{}", content.summary);
+    assert!(content.summary().contains("0-5460"), "{}", content.summary());
     assert_eq!(evidence(content, "whole_cluster_refuses_commands"), "yes");
 }
 

@@ -54,5 +54,5 @@ fn change(before: &[Each], after: &[Each]) -> CheckedPoll {
 /// Situation and summary of the P2.
 fn describe(checked: &CheckedPoll) -> (&str, &str) {
     let finding = checked.finding("requests_failing");
-    (finding.situation, &finding.summary)
+    (finding.situation, finding.summary().leak())
 }

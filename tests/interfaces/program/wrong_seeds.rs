@@ -25,7 +25,7 @@ async fn assert_finding(seed: String, flags: &[(&str, &str)], wanted: &str) {
     let checked = CheckedPoll(poller.poll().await);
 
     assert_eq!(checked.firing(), ["view_incomplete"], "{wanted}");
-    let summary = &checked.finding("view_incomplete").summary;
+    let summary = &checked.finding("view_incomplete").summary();
     assert!(summary.contains(wanted), "{wanted}: {summary}");
     assert!(!summary.contains("hunter2"), "{wanted}: {summary}");
 }
@@ -135,7 +135,7 @@ fn internal_addresses_are_one_finding_with_their_map() {
 
     assert_eq!(checked.firing(), ["node_unreachable", "view_incomplete"]);
     let finding = checked.finding("node_unreachable");
-    assert!(finding.summary.starts_with("Internal addresses: 5 nodes"), "{}", finding.summary);
+    assert!(finding.summary().starts_with("Internal addresses: 5 nodes"), "{}", finding.summary());
 
     let pasted: serde_json::Value = serde_saphyr::from_str(&evidence(finding, "configuration")).unwrap();
     for n in 1..=6 {

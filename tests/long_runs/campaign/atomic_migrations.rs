@@ -157,7 +157,7 @@ pub(crate) fn with_recommended_rights(table: &Results) {
         MigrationKind::Valkey => {
             act.wait_until_visible(|| kind.is_failed(source));
             let finding = act.expect_finding("migration_stalled", Subject::Whole);
-            assert!(finding.summary.contains("out of memory"), "{}", finding.summary);
+            assert!(finding.summary().contains("out of memory"), "{}", finding.summary());
             act.allow("migration_unsafe", "the node is full");
             MIGRATION_FAILED
         }

@@ -55,7 +55,7 @@ pub(crate) fn scenario(_: &Results) {
         [(first, "more keys, in this shard only"), (second, "more clients, in this shard only")]
     {
         assert!(
-            findings.iter().any(|it| it.summary.contains(node) && it.summary.contains(cause)),
+            findings.iter().any(|it| it.summary().contains(node) && it.summary().contains(cause)),
             "{findings:#?}"
         );
     }

@@ -355,7 +355,7 @@ impl Subject<'_> {
 }
 
 fn format_findings<'a>(findings: impl IntoIterator<Item = (&'a FindingKey, &'a Finding)>) -> String {
-    let lines = findings.into_iter().map(|(key, finding)| format!("\n    {}: {}", key.0, finding.summary));
+    let lines = findings.into_iter().map(|(key, finding)| format!("\n    {}: {}", key.0, finding.summary()));
     lines.collect()
 }
 

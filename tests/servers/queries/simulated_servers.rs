@@ -35,7 +35,7 @@ fn poller_with_timeout(fleet: &Fleet, cluster: usize, timeout: Duration) -> Poll
 fn findings(result: &PollResult) -> Vec<String> {
     let found = result.problems.check_results().iter().flat_map(|check_result| {
         let code = check_result.check.code;
-        check_result.state.findings().iter().map(move |found| format!("{code}: {}", found.summary))
+        check_result.state.findings().iter().map(move |found| format!("{code}: {}", found.summary()))
     });
     found.collect()
 }

@@ -1,44 +1,50 @@
-//! The text of a finding. A check writes the headline and the details separately, and the summary is both of them joined.
+//! The text of a finding: a headline, and the details that follow it.
 
 use super::Finding;
 use crate::model::cluster_view::ClusterView;
 
 impl Finding {
-    /// Appends whole sentences to the summary. The sentences must not repeat the headline.
-    #[must_use]
-    pub fn with_details(mut self, sentences: impl AsRef<str>) -> Self {
-        let sentences = sentences.as_ref().trim();
-        if !sentences.is_empty() {
-            self.summary.push(' ');
-            self.summary.push_str(sentences);
+    /// The headline, followed by the details.
+    pub fn summary(&self) -> String {
+        if self.details.is_empty() {
+            return self.headline.clone();
         }
 
+        format!("{} {}", self.headline, self.details)
+    }
+
+    /// Appends whole sentences to the details. The sentences must not repeat the headline.
+    pub fn add_details(&mut self, sentences: impl AsRef<str>) {
+        let sentences = sentences.as_ref().trim();
+        if !self.details.is_empty() && !sentences.is_empty() {
+            self.details.push(' ');
+        }
+        self.details.push_str(sentences);
+    }
+
+    /// As [`Self::add_details`], for a finding that is being built.
+    #[must_use]
+    pub fn with_details(mut self, sentences: impl AsRef<str>) -> Self {
+        self.add_details(sentences);
         self
     }
 
-    /// Replaces the headline and the whole summary with this headline.
+    /// Replaces the headline, and removes the details.
     #[must_use]
     pub fn with_headline(self, headline: impl Into<String>) -> Self {
-        let headline = headline.into();
-        Self { summary: headline.clone(), headline, ..self }
+        Self { headline: headline.into(), details: String::new(), ..self }
     }
 
-    /// The sentences of the summary that follow the headline.
-    pub fn details(&self) -> &str {
-        self.summary.strip_prefix(&self.headline).unwrap_or(&self.summary).trim_start()
-    }
-
-    /// Adds the name of its pod or host to the first mention of each node.
+    /// Adds the name of its pod or host to the first mention of each node in the summary.
     pub fn add_host_names(&mut self, view: &ClusterView) {
         let headline = view.add_host_names(&self.headline);
-        let mut summary = view.add_host_names(&self.summary);
+        let summary = view.add_host_names(&self.summary());
 
-        // The headline is also read alone, so it names a new address even if the details have it.
-        if !summary.starts_with(&headline) {
-            summary = format!("{headline} {}", view.add_host_names(self.details()));
-        }
-
+        self.details = match summary.strip_prefix(&headline) {
+            Some(details) => details.trim_start().to_owned(),
+            // The headline is also read alone, so it names a new address even if the details have it.
+            None => view.add_host_names(&self.details),
+        };
         self.headline = headline;
-        self.summary = summary;
     }
 }

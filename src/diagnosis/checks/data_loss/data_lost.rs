@@ -51,8 +51,10 @@ pub(super) fn list_losses_of_possible_caches(context: &Context<'_>) -> Vec<Findi
     let mut findings = list_losses(context, true);
     for finding in &mut findings {
         finding.title = Some(CHECK.name_problem());
-        finding.summary += " The maxmemory-policy allows eviction, but the shard was not near a maxmemory. \
-                            If the keys are only a cache, there is nothing to do.";
+        finding.add_details(
+            "The maxmemory-policy allows eviction, but the shard was not near a maxmemory. \
+             If the keys are only a cache, there is nothing to do.",
+        );
     }
     findings
 }

@@ -153,7 +153,7 @@ fn build_finding(context: &Context<'_>, all: &[&Failover]) -> Option<Finding> {
     }
     if all.len() > MAX_PLANNED_HANDOVERS {
         let window = format_seconds(context.limits.failover_recent_seconds);
-        finding.summary += &format!(" The shard had {} handovers within {window}.", all.len());
+        finding.add_details(format!("The shard had {} handovers within {window}.", all.len()));
         return Some(finding.in_situation("repeated_handovers"));
     }
     Some(Finding { planning: Planning::Planned, ..finding.in_situation("confirmed_handover") })

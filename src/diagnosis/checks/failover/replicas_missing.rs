@@ -76,7 +76,7 @@ fn find_forgotten_replicas(context: &Context<'_>, primary: &Member) -> Option<Fi
     }
 
     if context.view.followers(primary.id).next().is_none() {
-        finding.summary += " The other nodes of its shard have failed, and were removed from the cluster.";
+        finding.add_details("The other nodes of its shard have failed, and were removed from the cluster.");
     }
     Some(finding.in_situation("replicas_were_forgotten"))
 }

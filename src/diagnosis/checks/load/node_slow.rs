@@ -176,7 +176,7 @@ fn explain_replies(context: &Context<'_>, node: Node<'_>, took: f64, are_most_sl
         None => describe_late_reply(context, node, took, cause.as_ref()),
     };
     if let Some(stall) = stall {
-        finding.summary += &format!(" {}.", stall.describe());
+        finding.add_details(format!("{}.", stall.describe()));
     }
 
     finding.lacks_cause = !cause.as_ref().is_some_and(LoadCause::is_known) && stall.is_none();

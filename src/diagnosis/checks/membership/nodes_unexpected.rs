@@ -58,7 +58,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 }
 
 fn join_findings(mut one: Finding, other: Finding) -> Finding {
-    one.summary = format!("{} {}", one.summary, other.summary);
+    one.add_details(other.summary());
     one.evidence.extend(other.evidence);
     one
 }

@@ -42,8 +42,10 @@ pub(in crate::checks) fn with_growth(context: &Context<'_>, mut finding: Finding
     } else {
         format!(" on {node}")
     };
-    finding.summary +=
-        &format!(" In the last {}, {what}{place}.", format_seconds(now.at.seconds_since(before.at)));
+    finding.add_details(format!(
+        "In the last {}, {what}{place}.",
+        format_seconds(now.at.seconds_since(before.at))
+    ));
 
     if are_more && node.find_big_keys().is_none() {
         finding.with_nodes("FULL", []).with_nodes("NUMEROUS", [node.member])

@@ -116,5 +116,5 @@ pub(super) fn describe_host_parts(context: &Context<'_>, parts: &[HostPart<'_>])
         };
         texts.push(format!("{} are {what}", format_bytes(*bytes)));
     }
-    if texts.is_empty() { String::new() } else { format!(" {}.", texts.join(", ")) }
+    if texts.is_empty() { String::new() } else { format!("{}.", texts.join(", ")) }
 }

@@ -97,7 +97,7 @@ pub(super) fn with_buffer_sizes(mut finding: Finding, buffers: &[LargeBuffer<'_>
     if finding.subject.nodes.len() > 1 {
         parts[0] += &format!(" (most on {})", largest.node);
     }
-    finding.summary += &format!(" {}.", parts.join(", "));
+    finding.add_details(format!("{}.", parts.join(", ")));
     finding.with_map("buffers", buffers.iter().map(|buffer| (buffer.kind.as_str(), Bytes(buffer.bytes))))
 }
 
@@ -122,8 +122,9 @@ pub(in crate::checks) fn with_steps_for_buffer(
         BufferKind::ClusterBus => {
             let peer = find_slow_peer(context, node);
             if let Some(peer) = peer {
-                let cause = format!(" The cluster bus link from {node} to {peer} does not drain.");
-                finding.summary.insert_str(finding.headline.len(), &cause);
+                let cause = format!("The cluster bus link from {node} to {peer} does not drain.");
+                let others = std::mem::replace(&mut finding.details, cause);
+                finding.add_details(others);
             }
             with_changes(finding, &limit_bus_links(context, node))
                 .with_nodes("PEER", peer)

@@ -39,13 +39,13 @@ pub(in crate::checks) fn with_large_data(
     if let Some(big) = big {
         let keys = if big.keys == 1 { "1 key takes".to_owned() } else { format!("{} keys take", big.keys) };
         let bound = if big.are_all { "" } else { "at least " };
-        finding.summary += &format!(" Big keys fill {name}: {keys} {bound}{}.", format_bytes(big.bytes));
+        finding.add_details(format!("Big keys fill {name}: {keys} {bound}{}.", format_bytes(big.bytes)));
         finding = finding.with_map("big_keys", [("keys", Count(big.keys)), ("size", Bytes(big.bytes))]);
     }
 
     if let Some(LargeSlot { slot, share, of }) = large_slot {
         let percent = format_percent(share);
-        finding.summary += &format!(" One slot fills {name}: slot {slot} has {percent} of its {of}.");
+        finding.add_details(format!("One slot fills {name}: slot {slot} has {percent} of its {of}."));
         finding = finding
             .with_map("large_slot", [("slot", Count(slot.into())), ("share", Ratio(share))])
             .with_word("SLOT", slot);

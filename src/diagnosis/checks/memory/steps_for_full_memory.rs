@@ -51,7 +51,7 @@ pub(super) fn with_steps_for_full_host(
 ) -> Finding {
     let parts = find_host_parts(context, nodes, memory);
     let buffers = find_large_buffers(nodes, MemoryLimit::Host(memory));
-    finding.summary += &describe_host_parts(context, &parts);
+    finding.add_details(describe_host_parts(context, &parts));
     let finding = with_buffer_sizes(finding, &buffers);
 
     let avoidable = find_avoidable_part(&parts, memory, excess, is_growing);
@@ -102,7 +102,7 @@ pub(in crate::checks) fn find_much_data<'a>(
 fn with_surge(context: &Context<'_>, mut finding: Finding, primary: Option<Node<'_>>) -> Finding {
     let Some(node) = primary else { return finding };
     if let Seen { value, .. } = memory_before_surge(context, node.member.id) {
-        finding.summary += &format!(" The memory has grown from {} within minutes.", format_bytes(value));
+        finding.add_details(format!("The memory has grown from {} within minutes.", format_bytes(value)));
         finding = finding.with_nodes(role::GROWN, [node.member]);
     }
     with_growth(context, finding, node)

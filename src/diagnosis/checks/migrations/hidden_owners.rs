@@ -23,11 +23,8 @@ pub(in crate::checks) fn explain_by_import(
     let first = nodes.iter().zip(&hidden).find_map(|(target, hidden)| Some((*target, *hidden.first()?)));
     let Some((target, (slot, owner))) = first else { return finding };
 
-    let summary = format!(
-        "{} {target} still imports slot {slot}, and has missed that {owner} owns it now.",
-        finding.summary
-    );
-    with_absent_nodes(context, Finding { summary, ..finding }, &[owner, target])
+    let details = format!("{target} still imports slot {slot}, and has missed that {owner} owns it now.");
+    with_absent_nodes(context, finding.with_details(details), &[owner, target])
         .in_situation("import_hides_the_owner")
         .with_nodes(role::OWNER, [owner])
         .with_nodes(role::TARGET, [target])

@@ -65,20 +65,22 @@ fn describe_error(error: &MigrateError) -> String {
 
 /// Adds to a finding what a failed `MIGRATE` means for its key, and the time of the failure if that is known.
 pub(super) fn add_failure(context: &Context<'_>, failure: &FailedMigrate, mut finding: Finding) -> Finding {
-    finding.summary += match failure.error {
+    finding.add_details(match failure.error {
         MigrateError::TimedOut | MigrateError::NoReply => {
-            " A large key or a busy target causes a timeout. If the target has stored the key, both nodes have the key, and \
+            "A large key or a busy target causes a timeout. If the target has stored the key, both nodes have the key, and \
              each retry fails with BUSYKEY."
         }
         MigrateError::KeyExists => {
-            " So both nodes have the key, as after a MIGRATE that timed out. Clients use the key on the source."
+            "So both nodes have the key, as after a MIGRATE that timed out. Clients use the key on the source."
         }
-        MigrateError::UnreadableValue => " The target has an older version, or lacks a module.",
+        MigrateError::UnreadableValue => "The target has an older version, or lacks a module.",
         _ => "",
-    };
+    });
 
     if !failure.is_dated {
-        finding.summary += " The exporter has not seen when MIGRATE failed, so the failure can be from an earlier migration.";
+        finding.add_details(
+            "The exporter has not seen when MIGRATE failed, so the failure can be from an earlier migration.",
+        );
     }
     finding.with_optional_evidence("migrate_failed_at", failure.is_dated.then(|| context.time(failure.at)))
 }

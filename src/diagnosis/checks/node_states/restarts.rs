@@ -91,13 +91,13 @@ impl<'a> Restarts<'a> {
     /// Makes the restarts the cause of a finding. The sentences about the restarts follow the text of the finding, and the restarts decide
     /// its steps.
     pub(in crate::checks) fn explain(&self, context: &Context<'_>, mut finding: Finding) -> Finding {
-        finding.summary += &format!(" {}.{}", self.describe(), self.describe_process());
+        finding.add_details(format!("{}.{}", self.describe(), self.describe_process()));
         self.add_steps(context, self.add_evidence(finding))
     }
 
     /// Names the restarts at the end of a finding that has another cause.
     pub(in crate::checks) fn mention(&self, mut finding: Finding) -> Finding {
-        finding.summary += &format!(" Lately, {}.", self.describe());
+        finding.add_details(format!("Lately, {}.", self.describe()));
         self.add_evidence(finding)
     }
 

@@ -110,15 +110,15 @@ fn build_finding(context: &Context<'_>, member: &Member) -> Finding {
     if situation == REPLACED_OR_REPLICA && !losers.is_empty() {
         finding = with_losers(context.view, finding, member, &losers);
     } else if let Some(primary) = find_primary_with_loss(context, member) {
-        finding.summary += &match (primary.keys(), member.keys()) {
+        finding.add_details(match (primary.keys(), member.keys()) {
             (Some(0), _) => {
-                format!(" Its primary {primary} has no keys, and may have lost them in a restart.")
+                format!("Its primary {primary} has no keys, and may have lost them in a restart.")
             }
             (_, Some(_)) => format!(
-                " Its primary {primary} has less than half as many keys, and may have lost them in a restart."
+                "Its primary {primary} has less than half as many keys, and may have lost them in a restart."
             ),
-            (_, None) => format!(" Its primary {primary} was restarted since, and may have lost keys."),
-        };
+            (_, None) => format!("Its primary {primary} was restarted since, and may have lost keys."),
+        });
         finding = finding
             .in_situation("primary_may_have_lost_its_keys")
             .with_nodes(role::PRIMARY, [primary])

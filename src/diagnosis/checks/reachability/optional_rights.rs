@@ -20,8 +20,8 @@ pub(in crate::checks) fn note_optional_rights(context: &Context<'_>) -> Vec<Note
         }
         if let Some(settings) = settings {
             let mut note = note_missing_rights(context, &settings);
-            note.content.summary =
-                format!("{CONFIG_GET_WARNING}, so it may be left out: {}", note.content.summary);
+            note.content.headline =
+                format!("{CONFIG_GET_WARNING}, so it may be left out: {}", note.content.headline);
             notes.push(note);
         }
     }

@@ -84,21 +84,17 @@ fn build_minority_finding(context: &Context<'_>, why: &str) -> Finding {
 
     let limited = list_nodes_with_cut_off_replies(context);
     if !limited.is_empty() {
-        let summary = format!(
-            "{} Nodes reply to a single PING, and close the connection for longer replies.",
-            finding.summary
-        );
-        return Finding { summary, ..finding }
+        return finding
+            .with_details("Nodes reply to a single PING, and close the connection for longer replies.")
             .in_situation(REPLIES_ARE_CUT_OFF)
             .with_nodes("LIMITED", limited);
     }
 
     match InternalAddresses::find(context) {
         Some(internal) if internal.concerns_all => internal.describe(finding),
-        _ if is_denied => {
-            let summary = format!("{} A seed refuses the commands of the exporter's user.", finding.summary);
-            Finding { summary, ..finding }.in_situation("seeds_deny_commands")
-        }
+        _ if is_denied => finding
+            .with_details("A seed refuses the commands of the exporter's user.")
+            .in_situation("seeds_deny_commands"),
         _ => finding.in_situation("too_few_replies"),
     }
 }

@@ -55,7 +55,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         let Some(mut finding) = evaluate_shard(context, shard, syncs) else { continue };
         if let Some(last_at) = find_end_of_loop(context, shard, syncs) {
             finding.over_since = Some(last_at);
-            finding.summary += &format!(" The last one began at {}.", context.view.format_time(last_at));
+            finding.add_details(format!("The last one began at {}.", context.view.format_time(last_at)));
         }
         findings.push(finding);
     }
@@ -133,7 +133,7 @@ fn evaluate_shard(context: &Context<'_>, shard: &Arc<str>, recent: &[&FullSyncs]
     let finding = match primary {
         Some(primary) => add_reason(context, finding, primary, cut_off > 0, since),
         None => {
-            finding.summary += &describe_cause(None, None, cut_off > 0);
+            finding.add_details(describe_cause(None, None, cut_off > 0));
             let silent = context.view.primaries().find(|primary| primary.shard == *shard)?;
             finding.with_nodes(role::PRIMARY, [silent]).in_situation("link_breaks")
         }
@@ -184,14 +184,14 @@ fn add_reason(
         None => backlog.filter(|backlog| *backlog < written),
     };
 
-    finding.summary += &match &versions {
-        Some(versions) => format!(" That is because a replica may be unable to load the data: {versions}."),
+    finding.add_details(match &versions {
+        Some(versions) => format!("That is because a replica may be unable to load the data: {versions}."),
         None => describe_cause(short, failing, is_cut_off),
-    };
+    });
     if let (Some(size), Some(holds)) = (backlog, holds) {
         let size = format_bytes(size);
         let holds = format_seconds(holds);
-        finding.summary.push_str(&format!(" The backlog of {size} holds {holds} of writes."));
+        finding.add_details(format!("The backlog of {size} holds {holds} of writes."));
     }
 
     finding = finding
@@ -225,13 +225,13 @@ fn add_reason(
 fn describe_cause(short: Option<u64>, failing: Option<&Member>, is_cut_off: bool) -> String {
     const CUT_OFF: &str = "disconnected a replica at its output buffer limit";
     match (short.map(format_bytes), failing) {
-        _ if is_cut_off => format!(" That is because the primary {CUT_OFF}."),
-        (Some(limit), Some(_)) => format!(" That is probably because the primary {CUT_OFF} ({limit})."),
+        _ if is_cut_off => format!("That is because the primary {CUT_OFF}."),
+        (Some(limit), Some(_)) => format!("That is probably because the primary {CUT_OFF} ({limit})."),
         (Some(_), None) => {
-            " That is probably because a link breaks for longer than the backlog lasts.".to_owned()
+            "That is probably because a link breaks for longer than the backlog lasts.".to_owned()
         }
         (None, Some(replica)) => format!(
-            " That is because {replica} completes none of them. The logs show why, such as a refused or killed fork of the primary, or a full disk."
+            "That is because {replica} completes none of them. The logs show why, such as a refused or killed fork of the primary, or a full disk."
         ),
         (None, None) => String::new(),
     }

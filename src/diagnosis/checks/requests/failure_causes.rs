@@ -84,14 +84,14 @@ fn build_finding<'a>(
     if let Some(usual) =
         usual.filter(|usual| has_fallen(*usual, rates.to_successes(), context.limits.fallen_requests_ratio))
     {
-        finding.summary += &format!(
-            " {} requests/s succeed, usually {}.",
+        finding.add_details(format!(
+            "{} requests/s succeed, usually {}.",
             format_number(rates.successful),
             format_rate(usual)
-        );
+        ));
     }
     if age.is_none() {
-        finding.summary += " The exporter has not seen when this began.";
+        finding.add_details("The exporter has not seen when this began.");
     }
 
     let failing = list_failing_commands(rates);
@@ -127,19 +127,19 @@ fn add_cause<'a>(
 
     let calls_functions = command.is_some_and(|command| command.name.starts_with("fcall"));
     let (situation, cause) = match code.unwrap_or_default() {
-        "NOPERM" => ("permission_is_missing", " The user lacks a permission."),
-        "CROSSSLOT" => ("keys_are_in_several_slots", " The keys of one request are in different slots."),
+        "NOPERM" => ("permission_is_missing", "The user lacks a permission."),
+        "CROSSSLOT" => ("keys_are_in_several_slots", "The keys of one request are in different slots."),
         "NOSCRIPT" => {
-            ("scripts_are_missing", " The node lacks a script, and the clients do not load it again.")
+            ("scripts_are_missing", "The node lacks a script, and the clients do not load it again.")
         }
-        "NOGROUP" => ("group_is_missing", " A consumer group or its stream does not exist."),
+        "NOGROUP" => ("group_is_missing", "A consumer group or its stream does not exist."),
         "ERR" if calls_functions => return add_missing_functions(context, finding, node),
         "ERR" if rates.unknown_commands * 2.0 > rates.failed_with("ERR") => {
-            ("commands_are_unknown", " The server does not have these commands.")
+            ("commands_are_unknown", "The server does not have these commands.")
         }
         _ => ("other_errors", ""),
     };
-    finding.summary += cause;
+    finding.add_details(cause);
     finding.in_situation(situation)
 }
 
@@ -151,15 +151,15 @@ fn add_missing_functions<'a>(context: &Context<'a>, mut finding: Finding, node: 
 
     let (situation, cause) = match (own, source) {
         (Some(0), Some(source)) => {
-            ("functions_are_missing", format!(" This node has no function library, and {source} has {most}."))
+            ("functions_are_missing", format!("This node has no function library, and {source} has {most}."))
         }
         (Some(own), Some(source)) => (
             "functions_are_missing",
-            format!(" This node has {own} of the {most} function libraries of {source}."),
+            format!("This node has {own} of the {most} function libraries of {source}."),
         ),
-        (Some(0), None) => ("no_node_has_functions", " No primary has a function library.".to_owned()),
+        (Some(0), None) => ("no_node_has_functions", "No primary has a function library.".to_owned()),
         _ => ("other_errors", String::new()),
     };
-    finding.summary += &cause;
+    finding.add_details(cause);
     finding.in_situation(situation).with_nodes(role::SOURCE, source.map(|source| source.member))
 }

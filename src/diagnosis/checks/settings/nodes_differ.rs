@@ -70,7 +70,8 @@ pub fn find_handover_risks(context: &Context<'_>, primary: NodeId, replica: Node
     let mut risks =
         Vec::from_iter(differences.into_iter().flatten().chain(compare_databases(primary, replica)));
     for risk in &mut risks {
-        risk.summary = format!("Requests may fail after the handover to {replica}. {}", risk.summary);
+        risk.details = risk.summary();
+        risk.headline = format!("Requests may fail after the handover to {replica}.");
     }
     risks
 }

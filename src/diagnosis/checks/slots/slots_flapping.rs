@@ -168,7 +168,7 @@ fn add_reason(
     let node = context.view.member_by_label(label).unwrap_or(owner);
     let alike = gaps.iter().filter(|gap| gap.reason == last.reason && gap.owner == last.owner).count();
     let share = if alike == count { "each".to_owned() } else { alike.to_string() };
-    finding.summary += &format!(" In {share} of them, {label} {cause}.");
+    finding.add_details(format!("In {share} of them, {label} {cause}."));
 
     if last.reason == GapReason::WritesPaused
         && let Some(handovers) =
@@ -181,7 +181,7 @@ fn add_reason(
     if let Some(stall) = stall
         && stall.cause != StallCause::Unknown
     {
-        finding.summary += &format!(" {}.", stall.describe());
+        finding.add_details(format!("{}.", stall.describe()));
     }
     finding.lacks_cause =
         last.reason == GapReason::SlowOwner && stall.is_none_or(|it| it.cause == StallCause::Unknown);

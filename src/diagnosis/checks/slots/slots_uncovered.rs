@@ -92,7 +92,7 @@ const DEAD_SHARD_MAGNITUDE: f64 = 1.25;
 
 /// Ends the summary for unassigned slots if the cluster has only one node.
 pub const KNOWS_NO_OTHER: &str =
-    " The node knows no other node: the cluster was never formed, or the node has forgotten its peers.";
+    "The node knows no other node: the cluster was never formed, or the node has forgotten its peers.";
 
 fn evaluate(context: &Context<'_>) -> CheckState {
     if has_dissolved(context) {
@@ -162,7 +162,7 @@ fn build_findings(context: &Context<'_>, reason: &'static str, mut slots: SlotSe
     if !slots.is_empty() {
         let mut finding = unassigned::build_finding(context, &slots);
         if context.view.members.len() == 1 {
-            finding.summary += KNOWS_NO_OTHER;
+            finding.add_details(KNOWS_NO_OTHER);
         }
         findings.push(finding);
     }

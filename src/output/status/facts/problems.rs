@@ -126,6 +126,6 @@ fn split_off_node<'a>(finding: &'a Finding, view: &ClusterView) -> (String, &'a 
     let subject = &finding.subject;
     let node = subject.nodes.first().or(subject.shard.as_ref()).map_or("", |label| label);
     let name = view.member_by_label(node).and_then(|member| view.write_remark(member, ""));
-    let summary = finding.summary.replace(node, "");
+    let summary = finding.summary().replace(node, "");
     (name.map_or_else(|| summary.clone(), |name| summary.replacen(&format!(" ({name}"), " (", 1)), node)
 }

@@ -69,7 +69,7 @@ fn note_to_json(note: &Note) -> Json {
     json!({
         "note": code,
         "subject": subject_to_json(&content.subject),
-        "summary": content.summary,
+        "summary": content.summary(),
         "evidence": evidence_to_json(content),
         "commands": shell_commands,
     })
@@ -91,7 +91,7 @@ fn finding_to_json(reported: &ReportedFinding<'_>, wall: WallClock) -> Json {
         "severity": check_result.severity.as_str(),
         "since": wall.to_wall_time(*since).as_seconds(),
         "subject": subject_to_json(&finding.subject),
-        "summary": finding.summary,
+        "summary": finding.summary(),
         "changes": changes_to_json(&finding.changes),
         "impact": finding.impact.as_ref().map(impact_to_json),
         "evidence": evidence_to_json(finding),

@@ -29,7 +29,7 @@ fn reason_to_json(reason: &Reason) -> Json {
     json!({
         "reason": code,
         "subject": subject_to_json(&content.subject),
-        "summary": content.summary,
+        "summary": content.summary(),
         "evidence": evidence_to_json(content),
     })
 }

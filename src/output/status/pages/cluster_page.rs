@@ -85,7 +85,7 @@ fn render_verdict(status: &ClusterStatus<'_>, result: &PollResult, headline: &He
             }
             p.headline { (headline.render()) }
             @if let Headline::Finding(OpenFinding { finding, .. }) = headline {
-                @if !finding.details().is_empty() { p { bdi { (truncate(finding.details())) } } }
+                @if !finding.details.is_empty() { p { bdi { (truncate(&finding.details)) } } }
             }
             @if let Some(impact) = impact {
                 p.bad { (impact) "." }
@@ -186,7 +186,7 @@ fn render_notes(result: &PollResult) -> Markup {
                 details #notes-list open[result.view.members.is_empty()] {
                     summary { h2 #notes-title { "Notes (" (result.notes.len()) ")" } }
                     @for note in &result.notes {
-                        p { bdi { (truncate(&note.content.summary)) } }
+                        p { bdi { (truncate(&note.content.summary())) } }
                         (findings::render_evidence(&note.content))
                         (findings::render_commands(&note.shell_commands, &result.view.operator))
                     }

@@ -144,7 +144,7 @@ impl FindingsSection<'_> {
                 @if has_others || !is_in_headline {
                     p {
                         b { bdi { (truncate(&finding.headline)) } }
-                        @if !is_in_headline { " " bdi { (truncate(finding.details())) } }
+                        @if !is_in_headline { " " bdi { (truncate(&finding.details)) } }
                         @if has_others { " " span.quiet { (render_duration(since, self.now)) } }
                     }
                 }

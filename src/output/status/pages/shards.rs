@@ -234,6 +234,6 @@ fn summarize_stop_answer(answer: &StopAnswer) -> &'static str {
 
 /// The reasons why a node may or may not be stopped, as one text.
 fn explain_stop_answer(answer: &StopAnswer) -> String {
-    let reasons = answer.reasons.iter().chain(&answer.risks).map(|reason| reason.content.summary.as_str());
-    reasons.chain(answer.unknown.iter().map(String::as_str)).collect::<Vec<_>>().join(" ")
+    let reasons = answer.reasons.iter().chain(&answer.risks).map(|reason| reason.content.summary());
+    reasons.chain(answer.unknown.iter().cloned()).collect::<Vec<_>>().join(" ")
 }

@@ -173,7 +173,7 @@ const MAX_WATCHED_KEYS: usize = 20;
 pub(super) fn write_note(out: &mut String, note: &Note, view: &ClusterView) -> std::fmt::Result {
     let Note { code, content, shell_commands } = note;
     writeln!(out, "\nnote: {code}")?;
-    write_line(out, &format!("  {}", content.summary))?;
+    write_line(out, &format!("  {}", content.summary()))?;
     write_evidence(out, content)?;
 
     let (limit, which) = if content.subject.nodes.is_empty() {

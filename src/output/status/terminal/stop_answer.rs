@@ -75,6 +75,6 @@ fn write_answer(
 
 fn write_reason(out: &mut String, kind: &str, reason: &Reason) -> std::fmt::Result {
     writeln!(out, "\n{kind}{}", reason.code)?;
-    write_line(out, &format!("  {}", reason.content.summary))?;
+    write_line(out, &format!("  {}", reason.content.summary()))?;
     write_evidence(out, &reason.content)
 }

@@ -36,7 +36,7 @@ impl TextOptions {
 
     /// Returns the summary of a finding, with the headline in bold.
     pub(super) fn paint_summary(&self, finding: &Finding) -> String {
-        let details = replace_control_characters(finding.details());
+        let details = replace_control_characters(&finding.details);
         format!("{} {details}", self.paint(BOLD, &finding.headline)).trim_end().to_owned()
     }
 

@@ -80,7 +80,7 @@ fn wrong_address_for_clients_is_lost_although_replicas_are_connected() {
         "redis-cli -h 10.0.0.1 -p 6379 CONFIG SET cluster-announce-client-port 6379"
     );
     assert!(
-        port.0.notes.iter().all(|note| !note.content.summary.contains("address_map")),
+        port.0.notes.iter().all(|note| !note.content.summary().contains("address_map")),
         "a map would hide it"
     );
 

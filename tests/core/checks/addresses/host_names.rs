@@ -20,7 +20,8 @@ fn look_up(timeline: &mut Timeline, node: &str, names: &[&str]) {
 
 /// What follows the address of the failed replica in its finding.
 fn find_remark(checked: &CheckedPoll) -> Option<String> {
-    let (_, rest) = checked.finding("node_failed").summary.split_once("10.0.0.4:6379").unwrap();
+    let summary = checked.finding("node_failed").summary();
+    let (_, rest) = summary.split_once("10.0.0.4:6379").unwrap();
     Some(rest.strip_prefix(" (")?.split([',', ')']).next()?.to_owned())
 }
 

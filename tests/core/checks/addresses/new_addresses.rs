@@ -80,6 +80,6 @@ fn node_that_still_lists_its_old_address_is_shown_with_the_new_one() {
     assert!(!step.contains("10.0.0."), "{step}");
 
     let finding = &checked.findings("node_suspected")[0];
-    assert!(finding.summary.contains("10.0.0.1:6379 (replies at 10.7.0.1:6379)"), "{finding:#?}");
+    assert!(finding.summary().contains("10.0.0.1:6379 (replies at 10.7.0.1:6379)"), "{finding:#?}");
     assert_eq!(*finding.subject.nodes[0], *"10.0.0.1:6379");
 }

@@ -53,7 +53,7 @@ fn second_address_of_a_primary_is_only_a_note() {
     let checked = poll_all(&[healthy(), calls_itself(healthy(), "m1", "10.1.0.1")]);
     assert!(checked.is_clear(CODE));
     assert_eq!(checked.0.notes[0].code, "own_address_differs");
-    assert!(checked.0.notes[0].content.summary.contains("set its cluster-announce-ip to 10.0.0.1."));
+    assert!(checked.0.notes[0].content.summary().contains("set its cluster-announce-ip to 10.0.0.1."));
 }
 
 #[test]

@@ -23,7 +23,7 @@ fn full_syncs_count_although_their_primary_misses_a_poll_before_each() {
     let checked = poll_all(&Vec::from_iter(polls));
 
     let finding = checked.finding("resync_loop");
-    assert!(finding.summary.starts_with("4 full syncs"), "{finding:?}");
+    assert!(finding.summary().starts_with("4 full syncs"), "{finding:?}");
 }
 
 #[test]
@@ -33,7 +33,7 @@ fn full_syncs_count_although_the_counters_are_reset_before_each() {
         .map(|poll| with_syncs(1).info("m1", "total_commands_processed", &(900 - poll * 100).to_string()));
     let checked = poll_all(&Vec::from_iter(polls));
 
-    assert!(checked.finding("resync_loop").summary.starts_with("4 full syncs"));
+    assert!(checked.finding("resync_loop").summary().starts_with("4 full syncs"));
 }
 
 #[test]
@@ -48,7 +48,7 @@ fn rate_of_the_last_minute_goes_on_after_a_missed_poll() {
     let mut polls = Vec::from_iter((0..4).map(with_redirects));
     polls.extend([with_redirects(4).hang("m1"), with_redirects(5)]);
 
-    assert!(poll_all(&polls).finding("redirect_storm").summary.starts_with("2000 redirects/s"));
+    assert!(poll_all(&polls).finding("redirect_storm").summary().starts_with("2000 redirects/s"));
 }
 
 #[test]
@@ -57,7 +57,7 @@ fn rate_of_the_last_minute_is_unknown_for_one_poll_after_a_reset() {
     assert!(poll_all(&polls).unknown("redirect_storm").contains("has reset its counters"));
 
     polls.push(with_redirects(2));
-    assert!(poll_all(&polls).finding("redirect_storm").summary.starts_with("2000 redirects/s"));
+    assert!(poll_all(&polls).finding("redirect_storm").summary().starts_with("2000 redirects/s"));
 }
 
 #[test]
@@ -66,7 +66,7 @@ fn rate_since_the_last_reply_covers_the_missed_polls() {
     let checked = poll_all(&[refused(1), refused(2).hang("m1"), refused(3)]);
 
     let finding = checked.finding("commands_refused");
-    assert!(finding.summary.contains("100"), "{finding:?}");
+    assert!(finding.summary().contains("100"), "{finding:?}");
 }
 
 #[test]
@@ -137,5 +137,5 @@ fn reply_before_one_missed_poll_is_kept_whatever_the_interval_is() {
     poll(0, refused(0));
     poll(5, refused(0).hang("m1"));
 
-    assert!(poll(10, refused(60_000)).finding("commands_refused").summary.contains("100.0/s OOM"));
+    assert!(poll(10, refused(60_000)).finding("commands_refused").summary().contains("100.0/s OOM"));
 }

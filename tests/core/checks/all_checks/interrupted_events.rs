@@ -64,7 +64,7 @@ fn old_primary_is_not_to_be_promoted_when_the_new_one_fails() {
     }
 
     // Redis never promotes such a replica automatically.
-    let summary = &checked.finding("failover_stalled").summary;
+    let summary = &checked.finding("failover_stalled").summary();
     assert!(
         summary.contains("it has not synced with its primary since it was started or demoted"),
         "{summary}"
@@ -173,7 +173,7 @@ fn pause_of_the_exporter_causes_no_finding() {
 
     // A failover during the pause does not count the whole pause as an outage.
     let after = restarted(filled().promote("r1"), "m1");
-    let summary = poll_at([(0, &filled()), (7200, &after)]).finding("failover_happened").summary.clone();
+    let summary = poll_at([(0, &filled()), (7200, &after)]).finding("failover_happened").summary().clone();
     assert!(summary.ends_with("Its slots had a live owner in every poll."), "{summary}");
 }
 
@@ -249,6 +249,6 @@ fn cluster_whose_nodes_have_all_lost_their_node_table_is_gone() {
 
     let checked = analyzer.poll(&after.later(Duration::from_secs(5)));
 
-    let summary = &checked.finding("cluster_unreachable").summary;
+    let summary = &checked.finding("cluster_unreachable").summary();
     assert!(summary.starts_with("Cluster gone: at the addresses of 6 of 6 known nodes"), "{summary}");
 }

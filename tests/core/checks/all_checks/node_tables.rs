@@ -32,7 +32,7 @@ fn no_check_is_clear_when_no_node_replies() {
 
     assert_firing(&checked, &["cluster_unreachable", "view_incomplete"]);
     let finding = checked.finding("cluster_unreachable");
-    assert_eq!(finding.summary, "Cluster unreachable: none of 6 known nodes replies.");
+    assert_eq!(finding.summary(), "Cluster unreachable: none of 6 known nodes replies.");
 
     let pings = commands(&checked, "cluster_unreachable");
     assert_eq!(pings.iter().filter(|command| command.ends_with("PING")).count(), 3, "some nodes are enough");
@@ -93,7 +93,7 @@ fn other_ids_and_addresses_change_only_the_names_in_findings() {
         let texts = |cluster: &Cluster| {
             let checked = analyze(cluster);
             let findings = TOPOLOGY_CHECKS.iter().flat_map(|code| checked.findings(code).to_vec());
-            findings.map(|finding| finding.summary.replace("10.8.", "10.0.")).collect::<Vec<_>>()
+            findings.map(|finding| finding.summary().replace("10.8.", "10.0.")).collect::<Vec<_>>()
         };
 
         let plain = texts(&cluster);

@@ -71,7 +71,7 @@ fn assert_diagnosis(runs: &[CheckedPoll], code: &str, situation: &str, words: &s
     for checked in runs {
         assert!(checked.firing().contains(&code));
         let finding = checked.finding(code);
-        assert!(finding.summary.contains(words), "{}", finding.summary);
+        assert!(finding.summary().contains(words), "{}", finding.summary());
         assert_eq!(finding.situation, situation);
     }
 }
@@ -164,8 +164,8 @@ fn most_frequent_reason_of_the_gaps_decides_if_few_are_restarts() {
 
     let finding = checked.finding("slots_flapping");
     let end = format!(". In 3 of them, {M1} was blocked. Lately, {M1} restarted.");
-    assert!(finding.summary.starts_with("5 gaps"), "{}", finding.summary);
-    assert!(finding.summary.ends_with(&end), "{}", finding.summary);
+    assert!(finding.summary().starts_with("5 gaps"), "{}", finding.summary());
+    assert!(finding.summary().ends_with(&end), "{}", finding.summary());
     assert_eq!(finding.situation, "owner_is_blocked");
 }
 

@@ -135,7 +135,7 @@ fn settings_are_read_from_info_where_config_get_does_not_exist() {
     assert!(checked.0.view.facts.refuses("CONFIG SET maxmemory 1gb"));
 
     let different = same.info("m1", "maxmemory_policy", "allkeys-lru");
-    let summary = &Analyzer::new().poll(&different).finding("config_drift").summary.clone();
+    let summary = &Analyzer::new().poll(&different).finding("config_drift").summary().clone();
     assert!(summary.contains("maxmemory-policy (allkeys-lru on 10.0.0.1:6379"), "{summary}");
 }
 
@@ -227,7 +227,7 @@ fn rates_are_measured_where_info_has_no_run_id() {
 
     poll(0, "0");
     let busy = poll(5, "50000");
-    assert!(busy.finding("load_imbalanced").summary.contains("commands 10000.0/s"));
+    assert!(busy.finding("load_imbalanced").summary().contains("commands 10000.0/s"));
 
     // After a restart the count begins again.
     assert!(poll(10, "100").unknown("load_imbalanced").contains("has reset its counters"));

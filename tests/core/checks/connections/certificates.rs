@@ -32,7 +32,7 @@ fn expiring_certificate_is_reported() {
     });
     assert_eq!(own.firing_of(&SETUP_CHECKS), ["cert_expiring"]);
     assert!(
-        own.finding("cert_expiring").summary.starts_with("Certificate of the exporter expires in 24.0 h")
+        own.finding("cert_expiring").summary().starts_with("Certificate of the exporter expires in 24.0 h")
     );
     assert!(commands(&own, "cert_expiring").is_empty());
 

@@ -17,7 +17,7 @@ fn clients_near_maxclients_are_reported() {
     assert_eq!(checked.firing_of(&NODE_CHECKS), ["clients_near_limit"]);
     let finding = checked.finding("clients_near_limit");
     assert_eq!(
-        finding.summary,
+        finding.summary(),
         "8001 of 10000 connections of 10.0.0.1:6379 are in use (80 %). That is more than 80 %."
     );
     assert_eq!(
@@ -45,7 +45,7 @@ fn clients_near_maxclients_are_reported() {
 
     let full = QueryError::Rejected("ERR max number of clients reached".to_owned());
     let rejected = poll_once(&healthy().silent("m2", full));
-    assert!(rejected.finding("clients_near_limit").summary.contains("All connections of 10.0.0.2:6379"));
+    assert!(rejected.finding("clients_near_limit").summary().contains("All connections of 10.0.0.2:6379"));
 }
 
 #[test]

@@ -51,7 +51,7 @@ fn restart_of_a_node_that_only_may_evict_is_a_ticket() {
         assert_eq!(finding.title, Some("Data lost"));
         assert_eq!(finding.situation, "only_files_have_the_keys");
         assert_eq!(evidence(finding, "keys_before"), "20000");
-        assert!(finding.summary.ends_with("If the keys are only a cache, there is nothing to do."));
+        assert!(finding.summary().ends_with("If the keys are only a cache, there is nothing to do."));
     }
 }
 

@@ -79,7 +79,7 @@ fn flush_is_one_event_and_a_finding_for_15_minutes() {
     let (mut timeline, checked) = poll_change(&healthy(), &after);
 
     assert_eq!(
-        checked.finding(CODE).summary,
+        checked.finding(CODE).summary(),
         "Keys flushed: FLUSHALL removed 1000 keys from 10.0.0.1:6379. Only a backup can bring them back."
     );
     assert_eq!(situation(&checked), "only_backups_have_the_keys");
@@ -98,7 +98,7 @@ fn flush_of_all_primaries_is_one_alert_although_it_spans_two_polls() {
 
     let checked = timeline.poll(&flushed(healthy(), &ALL, "flushall", 0), 4);
 
-    assert!(checked.finding(CODE).summary.contains("removed 3000 keys from 3 primaries."));
+    assert!(checked.finding(CODE).summary().contains("removed 3000 keys from 3 primaries."));
     assert_eq!(checked.0.alerts.iter().filter(|alert| alert.is_due).count(), 1);
     assert_eq!(events(&checked), [1000; 3]);
 }
@@ -177,7 +177,7 @@ fn reset_of_the_counters_neither_hides_nor_invents_a_flush() {
     assert_eq!(judge(&old, &again), (vec![1000], true));
 
     let (_, erased) = poll_change(&old, &with_keys(reset, &SHARD, 0));
-    assert!(erased.finding(CODE).summary.contains("a probable FLUSHALL or FLUSHDB removed 1000 keys"));
+    assert!(erased.finding(CODE).summary().contains("a probable FLUSHALL or FLUSHDB removed 1000 keys"));
 }
 
 #[test]

@@ -42,7 +42,7 @@ fn data_is_lost_when_a_primary_restarts_empty_and_its_replica_copies_that() {
     let finding = checked.finding("data_lost");
     assert_eq!(evidence(finding, "keys_before"), "1009");
     assert_eq!(evidence(finding, "keys_now"), "0");
-    assert!(finding.summary.ends_with("only files or a backup."), "{finding:#?}");
+    assert!(finding.summary().ends_with("only files or a backup."), "{finding:#?}");
     assert!(evidence(finding, "emptied").contains("had 1009 until"), "{finding:#?}");
     assert_eq!(finding.situation, "only_files_have_the_keys");
 
@@ -79,7 +79,7 @@ fn replica_that_still_has_the_keys_is_named_and_its_sync_is_stopped() {
         let finding = checked.finding("data_lost");
         let r1 = before.address("r1");
         let warning = format!("{r1} still has 1009, and deletes them when it copies this node");
-        assert!(finding.summary.contains(&warning), "{finding:#?}");
+        assert!(finding.summary().contains(&warning), "{finding:#?}");
         assert_eq!(finding.situation, "replica_has_the_keys");
     }
 
@@ -112,7 +112,7 @@ fn data_is_lost_when_a_replica_without_the_keys_takes_over() {
     let finding = checked.finding("data_lost");
     assert_eq!(*finding.subject.nodes[0], *before.address("r1").to_string());
     let kept = format!("{} does not reply and may still have them. Do not let it sync", before.address("m1"));
-    assert!(finding.summary.contains(&kept), "{finding:#?}");
+    assert!(finding.summary().contains(&kept), "{finding:#?}");
 
     // If the replica has the keys, the failover loses nothing, also if the old primary comes back empty.
     let after = restarted(filled(1), "m1", 0).promote("r1");
@@ -155,7 +155,7 @@ fn data_is_lost_when_other_nodes_get_the_slots_of_a_failed_shard() {
     let restored = with_keys(with_keys(returned.clone(), "m2", 100_000), "r2", 100_000);
     let polls = [&polls[..], &[returned, restored]].concat();
     let checked = poll_all(&polls[..5]);
-    assert!(checked.finding("data_lost").summary.contains("only a backup"));
+    assert!(checked.finding("data_lost").summary().contains("only a backup"));
     assert!(poll_all(&polls).is_clear("data_lost"));
 
     // The old primary loads its keys, and does not own their slots any more.
@@ -226,7 +226,7 @@ fn linked_replica_that_keeps_the_keys_of_slots_that_were_given_away_is_saved_to_
 
     let checked = poll_all(&[before, moved.clone(), moved.clone(), moved]);
 
-    assert!(checked.finding("data_lost").summary.contains("memory of 10.0.0.4:6379 may still have them"));
+    assert!(checked.finding("data_lost").summary().contains("memory of 10.0.0.4:6379 may still have them"));
     checked.assert_steps(
         "data_lost",
         &["Save `10.0.0.4:6379` to disk", "Copy the RDB file", "Stop the tool", "Decide whether to restore"],

@@ -125,7 +125,10 @@ fn replica_with_the_keys_is_to_be_promoted() {
 
     let finding = checked.finding("slots_uncovered");
     let r1 = cluster.address("r1");
-    assert!(finding.summary.contains(&format!("{r1} still holds 1008 keys: promote it now")), "{finding:#?}");
+    assert!(
+        finding.summary().contains(&format!("{r1} still holds 1008 keys: promote it now")),
+        "{finding:#?}"
+    );
 
     let commands = scenario::commands(&checked, "slots_uncovered");
     let promote = format!("redis-cluster-exporter repair promote {r1} --replaces {} --yes", cluster.id("m1"));
@@ -145,7 +148,7 @@ fn replica_that_copied_the_empty_node_is_not_to_be_promoted() {
     let advice = format!(
         "no replica has its keys ({r1} had 1008 until 08:53:25 UTC). Start the primary with its old volume, and promote no replica before that."
     );
-    assert!(finding.summary.ends_with(&advice), "{finding:#?}");
+    assert!(finding.summary().ends_with(&advice), "{finding:#?}");
 
     assert_eq!(evidence(finding, "owner_held_keys"), "1010");
     assert_eq!(
@@ -161,7 +164,7 @@ fn replica_that_copied_the_empty_node_is_not_to_be_promoted() {
 fn old_volume_is_recommended_when_there_is_no_replica() {
     let checked = analyze(&with_lost_volume(3, 0));
     let finding = checked.finding("slots_uncovered");
-    assert!(finding.summary.contains("only its old volume or a backup has its keys"), "{finding:#?}");
+    assert!(finding.summary().contains("only its old volume or a backup has its keys"), "{finding:#?}");
 }
 
 #[test]

@@ -69,9 +69,9 @@ fn writes_that_the_successor_never_received_are_reported_and_recorded() {
     let finding = checked.finding(CODE);
     assert_eq!(finding.situation, "writes_were_discarded");
     assert!(
-        finding.summary.starts_with("Data lost: at least 800 writes to 10.0.0.1:6379 are gone"),
+        finding.summary().starts_with("Data lost: at least 800 writes to 10.0.0.1:6379 are gone"),
         "{}",
-        finding.summary
+        finding.summary()
     );
     assert_eq!(evidence(finding, "bytes_lost"), "40.0 kB");
 

@@ -64,7 +64,7 @@ fn election_before_the_first_sync_loses_the_keys_until_half_are_back() {
     let checked = timeline.poll(&elected, 3);
 
     assert_eq!(evidence(checked.finding("data_lost"), "keys_now"), "0");
-    assert!(checked.finding("node_failed").summary.contains("lacks most of its keys"));
+    assert!(checked.finding("node_failed").summary().contains("lacks most of its keys"));
 
     assert!(!timeline.poll(&with_keys(elected.clone(), &["r2"], 4499), 1).is_clear("data_lost"));
     assert!(timeline.poll(&with_keys(elected, &["r2"], 4500), 1).is_clear("data_lost"));
@@ -135,7 +135,7 @@ fn replica_of_the_shard_is_promoted_although_a_newcomer_has_more_keys() {
 fn newcomer_is_not_ready_and_does_not_show_that_a_smaller_primary_has_lost_keys() {
     let checked = analyze(&with_keys(moved(), &["m1"], 200).info("m1", "uptime_in_seconds", "4"));
 
-    assert!(checked.finding("failover_not_ready").summary.contains("came from another shard"));
+    assert!(checked.finding("failover_not_ready").summary().contains("came from another shard"));
     assert!(checked.findings("data_lost").is_empty());
     assert_eq!(checked.finding("replica_link_down").situation, "no_connection");
     assert!(!commands(&checked, "replica_link_down").join(" ").contains("repair re"));

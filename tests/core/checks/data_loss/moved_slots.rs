@@ -88,7 +88,10 @@ fn promoted_replica_is_saved_as_long_as_it_may_have_the_keys() {
         let uncounted = polls.poll(&promoted);
 
         assert!(uncounted.0.history.nodes_to_count.contains(&promoted.id("r1")), "{server:?}");
-        assert!(uncounted.finding(CODE).summary.contains("10.0.0.4:6379 may still have them"), "{server:?}");
+        assert!(
+            uncounted.finding(CODE).summary().contains("10.0.0.4:6379 may still have them"),
+            "{server:?}"
+        );
         assert!(saves_replica(&uncounted), "{server:?}");
 
         let counted = count(&mut polls, &promoted, &[("r1", &[LEAVING, STAYING])]);
@@ -107,7 +110,7 @@ fn promoted_replica_is_not_saved_if_a_count_finds_none_of_the_keys() {
 
     let counted = count(&mut polls, &promoted, &[("r1", &[STAYING])]);
 
-    assert!(counted.finding(CODE).summary.contains("No node has them any more"));
+    assert!(counted.finding(CODE).summary().contains("No node has them any more"));
     assert!(!saves_replica(&counted));
 }
 
@@ -131,7 +134,7 @@ fn replica_that_follows_the_new_owner_is_saved_until_it_has_copied_it() {
     assert!(saves_replica(&polls.poll(&waiting)));
 
     let copied = polls.poll(&with_keys(given, &["r1"], 0));
-    assert!(copied.finding(CODE).summary.contains("No node has them any more"));
+    assert!(copied.finding(CODE).summary().contains("No node has them any more"));
 }
 
 #[test]
@@ -170,6 +173,6 @@ fn files_of_a_failed_former_primary_may_have_the_keys() {
     }
     let checked = polls.poll(&given);
 
-    assert!(checked.finding(CODE).summary.contains("10.0.0.1:6379 may still have them"));
+    assert!(checked.finding(CODE).summary().contains("10.0.0.1:6379 may still have them"));
     assert!(checked.shown_steps(CODE)[0].starts_with("Copy the data directory of `10.0.0.1:6379`"));
 }

@@ -22,7 +22,7 @@ fn failed_persistence_is_reported() {
     assert_eq!(checked.firing_of(&NODE_CHECKS), ["persistence_failing"]);
     let finding = checked.finding("persistence_failing");
     assert_eq!(
-        finding.summary,
+        finding.summary(),
         "Persistence failing on 10.0.0.1:6379: it refuses writes (MISCONF). The last RDB save failed."
     );
     assert_eq!(*find_evidence(finding, "failed"), EvidenceValue::List(vec![EvidenceValue::from("RDB save")]));
@@ -45,7 +45,7 @@ fn failed_persistence_is_reported() {
     let checked =
         poll_once(&aof.info("m1", "aof_enabled", "1").info("m1", "aof_last_bgrewrite_status", "err"));
     let finding = checked.finding("persistence_failing");
-    assert!(finding.summary.starts_with(
+    assert!(finding.summary().starts_with(
         "Persistence failing on 10.0.0.1:6379: it refuses writes (MISCONF). The last AOF write and the last AOF rewrite failed"
     ));
 
@@ -108,7 +108,7 @@ fn saving_for(seconds: &str, previous: &str) -> Cluster {
 fn save_or_rewrite_that_runs_far_longer_than_usual_is_reported() {
     let hung = poll_once(&saving_for("1468800", "11"));
 
-    let summary = &hung.finding(CODE).summary;
+    let summary = &hung.finding(CODE).summary();
     assert!(
         summary.contains("its background save hangs, and has run for 17.0 d. The previous one took 11 s."),
         "{summary}"
@@ -135,7 +135,7 @@ fn child_that_still_writes_keys_is_not_ended() {
 
     let slow = poll_once(&writing);
 
-    let summary = &slow.finding(CODE).summary;
+    let summary = &slow.finding(CODE).summary();
     assert!(summary.contains("is too slow, and has run for 22 min. It has written 40 % of the keys"));
     slow.assert_steps(CODE, &["Find out what", "Let the child process finish"]);
 

@@ -58,7 +58,7 @@ fn offset_that_went_back_is_reported_with_the_time_of_the_writes() {
 
     let finding = checked.finding(CODE);
     assert_eq!(finding.situation, "restarted_from_old_snapshot");
-    assert!(finding.summary.contains("about 23 s of writes"), "{}", finding.summary);
+    assert!(finding.summary().contains("about 23 s of writes"), "{}", finding.summary());
     assert_eq!(evidence(finding, "bytes_lost"), "19.0 kB");
     assert_eq!(checked.is_due(CODE), Some(true));
 }

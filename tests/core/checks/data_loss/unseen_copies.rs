@@ -218,9 +218,9 @@ fn replica_with_an_outdated_epoch_takes_over_only_with_its_keys_and_a_failed_pri
 
     let checked = analyze(&outdated(fail_primary(saving("nothing"))));
 
-    let summary = &checked.finding(UNCOVERED).summary;
+    let summary = &checked.finding(UNCOVERED).summary();
     assert!(summary.contains("outdated epoch 1 for its primary, and the voting primaries have 9"));
-    assert!(checked.finding("failover_stalled").summary.contains("outdated epoch"));
+    assert!(checked.finding("failover_stalled").summary().contains("outdated epoch"));
     checked.assert_steps(UNCOVERED, &[&["Promote `10.0.0.4:6379`"][..], &COPYING].concat());
     assert!(commands(&checked, UNCOVERED)[0].contains("--without-election"));
 
@@ -247,7 +247,9 @@ fn promoted_replica_gets_the_slots_that_stayed_with_its_primary() {
     timeline.poll(&promoted, 1);
     let checked = timeline.poll(&left_behind, 2);
 
-    assert!(checked.finding(UNCOVERED).summary.contains("10.0.0.4:6379, its former replica, has taken over"));
+    assert!(
+        checked.finding(UNCOVERED).summary().contains("10.0.0.4:6379, its former replica, has taken over")
+    );
     assert_eq!(checked.0.history.topology.totals.failovers, 1);
     let steps = [&["Give the slots to `10.0.0.4:6379`"][..], &RESCUING].concat();
     checked.assert_steps(UNCOVERED, &steps);
@@ -258,5 +260,5 @@ fn promoted_replica_gets_the_slots_that_stayed_with_its_primary() {
     // A small shard without a replica has not failed over to another shard.
     let small = promoted.join("m4").assign("m4", 100..=119);
     let checked = watch(&small, &failed(small.clone(), "m4"));
-    assert!(checked.finding(UNCOVERED).summary.contains("has no replica"));
+    assert!(checked.finding(UNCOVERED).summary().contains("has no replica"));
 }

@@ -102,7 +102,7 @@ fn gap_of_a_failover_begins_with_the_last_reply_of_the_old_primary() {
     let checked = poll_all(&[before.clone(), restarted]);
     let (_, _, uncovered_seconds) = failover(&checked);
     assert_eq!(uncovered_seconds, 5.0);
-    let summary = &checked.finding("failover_happened").summary;
+    let summary = &checked.finding("failover_happened").summary();
     assert!(summary.ends_with("no live owner for up to 5 s. Then 10.0.0.1:6379 restarted."), "{summary}");
 
     // Another shard without an owner does not count.

@@ -44,7 +44,7 @@ fn replicas_that_failed_are_missing_after_they_were_forgotten() {
     let findings = checked.findings(CODE);
     assert_eq!(findings.len(), 3);
     assert_eq!(
-        findings[0].summary,
+        findings[0].summary(),
         "0 replicas connected to primary 10.0.0.1:6379, expected at least 1. The other nodes of its shard have failed, and \
          were removed from the cluster."
     );

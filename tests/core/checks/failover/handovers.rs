@@ -51,7 +51,7 @@ fn alert_text(checked: &CheckedPoll) -> &str {
 #[track_caller]
 fn assert_confirmed(checked: &CheckedPoll) {
     let finding = checked.finding(CHECK);
-    assert!(finding.summary.starts_with("Planned handover "), "{}", finding.summary);
+    assert!(finding.summary().starts_with("Planned handover "), "{}", finding.summary());
     checked.assert_steps(CHECK, &["The handover itself needs no action."]);
     assert_eq!(commands(checked, CHECK).len(), 0);
     assert_eq!(is_planned(checked), Some(true));
@@ -289,7 +289,7 @@ fn handover_does_not_hide_an_earlier_failure() {
 
     let checked = polls.poll(&back);
     assert_unconfirmed(&checked, "old_primary_did_not_reply");
-    assert!(checked.finding(CHECK).summary.contains(" Failover at 08:53:30 UTC: 10.0.0.4:6379 took over"));
+    assert!(checked.finding(CHECK).summary().contains(" Failover at 08:53:30 UTC: 10.0.0.4:6379 took over"));
 
     // A new label would resolve the ticket while its alert goes on.
     let checked = polls.poll_at(START.plus(POLL * 183), &back, |_, _| ());
@@ -328,7 +328,7 @@ fn failover_while_the_exporter_was_away_may_be_earlier_than_its_first_poll() {
         if is_away {
             timeline.restart(120);
         }
-        timeline.poll(&failed(healthy(), "m1").promote("r1"), 2).finding(CHECK).summary.clone()
+        timeline.poll(&failed(healthy(), "m1").promote("r1"), 2).finding(CHECK).summary().clone()
     };
 
     assert!(find_summary(true).contains("at that time or earlier"));

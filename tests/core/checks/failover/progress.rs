@@ -26,13 +26,13 @@ fn failover_stalled() {
     let finding = checked.finding("failover_stalled");
     assert_eq!(evidence(finding, "waited"), "40 s");
     assert_eq!(evidence(finding, "patience"), "35 s");
-    assert!(finding.summary.contains(&label(&dead, "r1")), "{}", finding.summary);
+    assert!(finding.summary().contains(&label(&dead, "r1")), "{}", finding.summary());
 
     // If the cause is visible, the finding appears at once.
     let barred = dead.clone().everywhere("r1", |row| row.nofailover = true);
     let checked = analyze(&barred);
     let finding = checked.finding("failover_stalled");
-    assert!(finding.summary.ends_with("cluster-replica-no-failover is set."), "{}", finding.summary);
+    assert!(finding.summary().ends_with("cluster-replica-no-failover is set."), "{}", finding.summary());
 
     let old = healthy().kill("m1").seen_by_all("m1", FailureFlag::Fail);
     let checked = analyze(&old.link("r1", Link::Down { seconds: 400 }));
@@ -61,7 +61,7 @@ fn failover_not_ready() {
 
     let finding = checked.finding("failover_not_ready");
     assert_eq!(
-        finding.summary,
+        finding.summary(),
         format!(
             "No failover candidate for {}, the primary of 5461 slots. {} cannot take over: its link is down for 30 s.",
             label(&down, "m1"),
@@ -92,7 +92,7 @@ fn too_few_primaries() {
     let checked = assert_fires_only(&Cluster::healthy(2, 1), &["too_few_primaries"]);
     let finding = checked.finding("too_few_primaries");
     assert_eq!(
-        finding.summary,
+        finding.summary(),
         "The cluster has 2 voting primaries, fewer than 3. A failover needs 2 votes, so no primary may fail."
     );
 

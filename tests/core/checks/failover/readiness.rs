@@ -20,7 +20,7 @@ fn missing_replicas_are_reported() {
     assert_eq!(checked.firing_of(&NODE_CHECKS), ["replicas_missing"]);
     let finding = checked.finding("replicas_missing");
     assert_eq!(
-        finding.summary,
+        finding.summary(),
         "0 replicas connected to primary 10.0.0.1:6379, expected at least 1. 10.0.0.4:6379 is failed."
     );
     assert_eq!(*find_evidence(finding, "connected"), EvidenceValue::Count(0));

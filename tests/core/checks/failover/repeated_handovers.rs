@@ -90,7 +90,7 @@ fn fifth_handover_in_a_row_is_the_only_finding() {
 
         assert_eq!(checked.firing(), [CHECK]);
         assert_eq!(checked.is_due(CHECK), Some(true));
-        let summary = &checked.finding(CHECK).summary;
+        let summary = &checked.finding(CHECK).summary();
         assert!(summary.starts_with("5 handovers were requested since"), "{summary}");
         checked.assert_steps(CHECK, &["Stop the operator", "Look for that program"]);
     }
@@ -161,7 +161,7 @@ fn handovers_that_keep_writes_paused_page_as_handovers() {
     let checked = block_writes().request().poll(1);
 
     assert_eq!(checked.firing(), [PAGE, CHECK]);
-    let summary = &checked.finding(PAGE).summary;
+    let summary = &checked.finding(PAGE).summary();
     assert!(summary.starts_with("9 handovers"), "{summary}");
     assert!(summary.ends_with("5461 slots hang now."), "{summary}");
     assert_eq!(checked.shown_steps(CHECK), ["See slots_flapping"]);
@@ -246,7 +246,7 @@ fn full_syncs_that_handovers_cause_are_no_resync_loop() {
     }
 
     assert_eq!(shard.poll(1).firing_of(&[CHECK, FAILOVER, LOOP]), [CHECK]);
-    assert!(shard.poll(1).finding(CHECK).summary.starts_with("6 handovers were requested"));
+    assert!(shard.poll(1).finding(CHECK).summary().starts_with("6 handovers were requested"));
 }
 
 #[test]

@@ -97,7 +97,7 @@ fn missing_share_is_reported_until_the_traffic_is_back() {
     let checked = traffic.run(90, &STUCK);
 
     assert_eq!(
-        checked.finding(CODE).summary,
+        checked.finding(CODE).summary(),
         "10.0.0.4:6379 was promoted at 08:56:21 UTC, and 60 % of the shard's commands are still missing. \
          Clients still send commands to the old primary 10.0.0.1:6379."
     );
@@ -304,7 +304,7 @@ fn requests_that_fail_on_a_removed_node_are_reported() {
 
         let checked = traffic.run(150, &[OTHERS, (name, "errorstat_CLUSTERDOWN", 30)]);
         let start = format!("30 requests/s fail with CLUSTERDOWN on {}", traffic.cluster.address(name));
-        assert!(checked.finding("requests_failing").summary.starts_with(&start));
+        assert!(checked.finding("requests_failing").summary().starts_with(&start));
         assert_eq!(checked.is_due("requests_failing"), Some(true));
         assert!(!traffic.has_fired);
 

@@ -330,14 +330,14 @@ fn backlog_that_fills_up_to_its_size_is_no_growth() {
 fn backlog_that_does_not_fit_into_the_memory_is_growth() {
     let checked = watch_backlog(600, 0);
 
-    assert!(checked.finding(HOURS).summary.contains("from the replication backlog"));
+    assert!(checked.finding(HOURS).summary().contains("from the replication backlog"));
 }
 
 #[test]
 fn filling_backlog_hides_no_growth_of_the_keys() {
     let checked = watch_backlog(230, 4);
 
-    let summary = &checked.finding(HOURS).summary;
+    let summary = &checked.finding(HOURS).summary();
     assert!(summary.contains("Growth: 240.0 MB an hour, from larger values"), "{summary}");
 }
 

@@ -118,7 +118,7 @@ fn finding_stays_open_while_its_node_is_silent_until_it_has_failed() {
 
     let silent = broken.hang("r1");
     let checked = timeline.poll(&silent, 3);
-    assert!(checked.finding("replica_link_down").summary.ends_with(":6379. It has not replied since."));
+    assert!(checked.finding("replica_link_down").summary().ends_with(":6379. It has not replied since."));
 
     assert!(timeline.poll(&silent.seen_by_all("r1", FailureFlag::Fail), 1).is_clear("replica_link_down"));
 }

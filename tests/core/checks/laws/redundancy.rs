@@ -111,5 +111,5 @@ fn different_tls_on_the_bus_is_named() {
         cluster = cluster.setting(&name, "tls-cluster", if name == "r1" { "no" } else { "yes" });
     }
 
-    assert!(analyze(&cluster).finding("node_failed").summary.contains("tls-cluster no, unlike 5 peers"));
+    assert!(analyze(&cluster).finding("node_failed").summary().contains("tls-cluster no, unlike 5 peers"));
 }

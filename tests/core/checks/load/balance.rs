@@ -33,8 +33,8 @@ fn overloaded_shard_is_reported_with_its_load() {
 
     assert_eq!(hot.firing_of(&SETUP_CHECKS), ["load_imbalanced"]);
     let finding = hot.finding("load_imbalanced");
-    assert!(finding.summary.contains("memory 400.0 MB (50 % above"));
-    assert!(finding.summary.contains("keys 600000"));
+    assert!(finding.summary().contains("memory 400.0 MB (50 % above"));
+    assert!(finding.summary().contains("keys 600000"));
     assert_eq!(evidence(finding, "hottest_slots"), "6000: keys: 90000", "as in 0.3.0");
     assert_eq!(evidence(finding, "slots_with_most_keys"), "6000: 90000");
     let plan = "redis-cluster-exporter plan rebalance --by keys 10.0.0.2:6379";
@@ -49,7 +49,7 @@ fn overloaded_shard_is_reported_with_its_load() {
 
     let commands = |count: &str| healthy().info("m3", "total_commands_processed", count);
     let busy = poll_twice(&commands("0"), &commands("50000"));
-    assert!(busy.finding("load_imbalanced").summary.contains("commands 9999.0/s"));
+    assert!(busy.finding("load_imbalanced").summary().contains("commands 9999.0/s"));
 
     let mut watch = PollSequence::default();
     watch.poll_with(&commands("0"), |_, _| ());
@@ -72,12 +72,12 @@ fn hot_slots_are_named_and_hot_keys_only_in_the_evidence() {
     });
 
     let finding = busy.finding("load_imbalanced");
-    assert!(finding.summary.ends_with("Its busiest slots: 12000."), "{}", finding.summary);
+    assert!(finding.summary().ends_with("Its busiest slots: 12000."), "{}", finding.summary());
     assert_eq!(evidence(finding, "hottest_slots"), "12000: cpu: 40 %, network: 5.0 MB/s, keys: 7");
     assert_eq!(evidence(finding, "hottest_keys"), "secret:key: 30 % of CPU time");
 
     // The event log has the summary, and so have logs and notifications.
-    assert!(!finding.summary.contains("secret"));
+    assert!(!finding.summary().contains("secret"));
     let now = Now { monotonic: busy.0.view.polled_at, wall_clock: busy.0.view.wall_clock };
     let metrics = metrics::encode(&[busy.0.into()], now, ExpositionFormat::PrometheusText);
     assert!(metrics.contains("load_imbalanced"));

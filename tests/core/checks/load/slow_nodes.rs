@@ -29,7 +29,7 @@ fn slow_node_is_reported() {
     assert_eq!(checked.firing_of(&NODE_CHECKS), ["node_slow"]);
 
     let finding = checked.finding("node_slow");
-    assert_eq!(finding.summary, "PING took 2 s on 10.0.0.3:6379, more than 1 s.");
+    assert_eq!(finding.summary(), "PING took 2 s on 10.0.0.3:6379, more than 1 s.");
     assert_eq!(*find_evidence(finding, "response"), EvidenceValue::Seconds(1.5));
     assert_eq!(*find_evidence(finding, "critical"), EvidenceValue::Flag(false));
     assert_eq!(*find_evidence(finding, "nodes_slow"), EvidenceValue::Count(1));
@@ -62,7 +62,7 @@ fn disk_that_is_too_slow_for_the_aof_is_reported() {
 
     let checked = poll_twice(&delayed("7"), &delayed("9"));
     assert_eq!(checked.firing_of(&NODE_CHECKS), ["node_slow"]);
-    assert!(checked.finding("node_slow").summary.starts_with("Slow disk of 10.0.0.1:6379"));
+    assert!(checked.finding("node_slow").summary().starts_with("Slow disk of 10.0.0.1:6379"));
     assert_eq!(checked.finding("node_slow").situation, "disk_is_slow");
 
     assert!(poll_twice(&delayed("9"), &delayed("9")).is_clear("node_slow"), "that was before");

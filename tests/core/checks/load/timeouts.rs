@@ -103,7 +103,7 @@ fn takeover_does_not_state_that_delayed_clients_are_served() {
 
         let checked = workload.poll(&with(&USUAL, delay), 3);
 
-        let summary = &checked.finding("node_failed").summary;
+        let summary = &checked.finding("node_failed").summary();
         assert_eq!(summary.contains("Clients are served."), delay.is_empty(), "{name}: {summary}");
     }
 }

@@ -48,7 +48,7 @@ fn slow_network_is_reported_while_the_requests_have_fallen() {
         let beginning = "10.0.0.1:6379 replies slowly: replies take 400 ms instead of 1.0 ms. \
              Most nodes are slow, so the cause is probably the network or a host that they share. \
              Its successful requests have fallen from 119/s to ";
-        assert!(finding.summary.starts_with(beginning), "{}", finding.summary);
+        assert!(finding.summary().starts_with(beginning), "{}", finding.summary());
         assert_eq!(checked.is_due("node_slow"), Some(true));
         assert_eq!(checked.0.notes.len(), 0, "no note calls the applications quiet");
         assert_eq!(firing(&workload.poll(&USUAL, 10)), NOTHING);

@@ -251,7 +251,7 @@ fn nodes_without_a_cluster_are_reported_as_not_formed() {
     let checked = analyzer.poll(&fresh);
 
     assert_eq!(checked.firing(), ["cluster_not_formed"]);
-    assert!(checked.finding("cluster_not_formed").summary.starts_with("3 nodes reply"));
+    assert!(checked.finding("cluster_not_formed").summary().starts_with("3 nodes reply"));
     let create = commands(&checked, "cluster_not_formed").pop().unwrap();
     let expected = "create 10.0.0.1:6379 10.0.0.2:6379 10.0.0.3:6379 --cluster-replicas 0";
     assert!(create.ends_with(expected), "{create}");
@@ -278,7 +278,7 @@ fn slots_are_uncovered_when_all_nodes_come_back_without_their_node_tables() {
         assert_eq!(checked.firing(), ["slots_uncovered"]);
         let finding = checked.finding("slots_uncovered");
         assert_eq!(evidence(finding, "reason"), "cluster_dissolved");
-        assert!(finding.summary.contains("They have lost their nodes.conf"), "{}", finding.summary);
+        assert!(finding.summary().contains("They have lost their nodes.conf"), "{}", finding.summary());
     }
 
     // The old volumes are back.
@@ -295,7 +295,7 @@ fn nodes_that_have_never_had_slots_are_a_new_cluster() {
     }
 
     let checked = analyze_second(&new, &later(&new, 5));
-    assert!(checked.finding("cluster_not_formed").summary.starts_with("3 nodes know each other"));
+    assert!(checked.finding("cluster_not_formed").summary().starts_with("3 nodes know each other"));
     assert!(checked.unknown("slots_uncovered").contains("cluster_not_formed"));
     let last = |checked| commands(&checked, "cluster_not_formed").pop().unwrap();
     assert!(last(checked).contains("repair assign 10922-16383 --to 10.0.0.3:6379"));

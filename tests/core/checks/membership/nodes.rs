@@ -27,7 +27,10 @@ fn clusters_merged() {
 
     let finding = checked.finding("clusters_merged");
     assert_eq!(evidence(finding, "in_both"), label(&cluster, "m2"));
-    assert_eq!(finding.summary, "Clusters merged: 1 of 6 nodes is also in cluster other, which has 7 nodes.");
+    assert_eq!(
+        finding.summary(),
+        "Clusters merged: 1 of 6 nodes is also in cluster other, which has 7 nodes."
+    );
     assert_eq!(evidence(finding, "only_there").split(", ").count(), 6);
     assert_eq!(finding.situation, "listed_by_the_other_cluster");
 
@@ -83,12 +86,12 @@ fn nodes_unexpected() {
     let checked = analyzer.poll(&healthy().join("x1"));
     assert_firing(&checked, &["nodes_unexpected"]);
     let finding = checked.finding("nodes_unexpected");
-    assert_eq!(finding.summary, "7 live nodes, expected 6.");
+    assert_eq!(finding.summary(), "7 live nodes, expected 6.");
     assert_eq!(evidence(finding, "expected"), "6");
     assert_eq!(evidence(finding, "seen"), "7");
 
     let dead = healthy().kill("r1").seen_by_all("r1", FailureFlag::Fail);
-    assert_eq!(analyzer.poll(&dead).finding("nodes_unexpected").summary, "5 live nodes, expected 6.");
+    assert_eq!(analyzer.poll(&dead).finding("nodes_unexpected").summary(), "5 live nodes, expected 6.");
 
     // Without `expect` any number of nodes is fine, but all nodes must have the same number of assigned slots.
     assert_fires_only(&healthy().join("x1"), &[]);
@@ -97,7 +100,7 @@ fn nodes_unexpected() {
     let checked = assert_fires_only(&odd, &["slots_uncovered", "nodes_unexpected", "slot_maps_disagree"]);
     let finding = checked.finding("nodes_unexpected");
     assert_eq!(
-        finding.summary,
+        finding.summary(),
         format!(
             "Assigned slots differ between nodes, on {}. The number of assigned slots is 16383 on 1 node, 16384 on 5 nodes.",
             finding.subject
@@ -139,7 +142,7 @@ fn membership_disagrees() {
 
     let ahead = healthy().offset("m1", 161_000_000).offset("r1", 161_000_000);
     let checked = analyze(&ahead.info("m1", "slave1", fed).info("m1", "connected_slaves", "2"));
-    let summary = &checked.finding("membership_disagrees").summary;
+    let summary = &checked.finding("membership_disagrees").summary();
     assert!(summary.starts_with("10.9.9.9:6379 reads the replication stream of 10.0.0.1:6379 too slowly"));
     assert!(!commands(&checked, "membership_disagrees").concat().contains("MEET"));
 

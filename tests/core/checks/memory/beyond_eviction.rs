@@ -37,7 +37,11 @@ fn resident_memory_that_grows_at_maxmemory_is_reported() {
 
         let checked = polls.last().unwrap();
         let finding = checked.finding(CODE);
-        assert!(finding.summary.contains("The resident memory has grown by 120.0 MB"), "{}", finding.summary);
+        assert!(
+            finding.summary().contains("The resident memory has grown by 120.0 MB"),
+            "{}",
+            finding.summary()
+        );
         assert_eq!(finding.situation, "fragmentation");
         let steps = checked.shown_steps(CODE);
         assert!(!steps.is_empty());
@@ -108,7 +112,7 @@ fn small_keys_with_a_ttl_do_not_hide_one_large_key() {
     let one_list = analyze(&with_small_strings(store(950, 50_000), 50_000));
     let many_hashes = analyze(&with_small_strings(store(950, 50_000), 48_000));
 
-    let summary = &one_list.finding(CODE).summary;
+    let summary = &one_list.finding(CODE).summary();
     assert!(summary.contains("Its keys with a TTL take an estimated 2 % of its memory"), "{summary}");
     assert!(many_hashes.is_clear(CODE));
 }

@@ -126,10 +126,10 @@ fn few_keys_with_a_ttl_do_not_prevent_full_memory() {
 
     let checked = analyze(&full("keys=40000000,expires=1"));
     assert_eq!(checked.findings("memory_exhaustion").len(), 3, "one for each primary");
-    assert!(checked.findings("memory_exhaustion")[0].summary.contains("volatile-lru"));
+    assert!(checked.findings("memory_exhaustion")[0].summary().contains("volatile-lru"));
 
     let without_ttl = analyze(&full("keys=400,expires=0"));
-    assert!(without_ttl.findings("memory_exhaustion")[0].summary.contains("None of its keys has a TTL"));
+    assert!(without_ttl.findings("memory_exhaustion")[0].summary().contains("None of its keys has a TTL"));
 
     let half = analyze(&full("keys=40000000,expires=20000000"));
     assert!(half.is_clear("memory_exhaustion"), "half of the keys can be evicted");
@@ -149,7 +149,7 @@ fn buffers_that_displace_the_keys_of_a_cache_are_reported() {
 
     let checked = analyze(&cache("850000000"));
     let finding = checked.finding("memory_exhaustion");
-    assert!(finding.summary.contains("850.0 MB are buffers of clients"), "{}", finding.summary);
+    assert!(finding.summary().contains("850.0 MB are buffers of clients"), "{}", finding.summary());
     assert_eq!(evidence(finding, "client_buffers"), "850.0 MB");
 }
 
@@ -168,7 +168,7 @@ fn memory_that_a_fork_copies_fills_the_host() {
     assert_eq!(evidence(finding, "rss"), "5.5 GB");
     assert_eq!(evidence(finding, "copied_pages"), "4.0 GB");
     let parts = "4.0 GB are pages that were copied while 10.0.0.1:6379 is saving its keys";
-    assert!(finding.summary.contains(parts), "{}", finding.summary);
+    assert!(finding.summary().contains(parts), "{}", finding.summary());
     assert!(checked.shown_steps("memory_exhaustion")[0].starts_with("Pause the job"));
 }
 
@@ -180,15 +180,15 @@ fn finding_about_a_sum_names_its_largest_parts() {
     let checked = analyze(&fragmented.info("m1", "used_memory_dataset", "2900000000"));
     let finding = checked.finding("memory_exhaustion");
     assert!(
-        finding.summary.contains("6.0 GB are wasted by fragmentation, 2.9 GB are keys."),
+        finding.summary().contains("6.0 GB are wasted by fragmentation, 2.9 GB are keys."),
         "{}",
-        finding.summary
+        finding.summary()
     );
     assert_eq!(finding.situation, "fragmentation");
 
     let links = healthy().info("m1", "maxclients", "100").info("m1", "cluster_connections", "70");
     let checked = analyze(&links.info("m1", "connected_clients", "20"));
-    let summary = &checked.finding("clients_near_limit").summary;
+    let summary = &checked.finding("clients_near_limit").summary();
     assert!(summary.ends_with("70 of them are links of the cluster bus."), "{summary}");
 }
 
@@ -216,7 +216,7 @@ fn unknown_memory_limit_is_reported() {
     let checked = analyze(&pod);
     assert!(checked.findings("memory_exhaustion").is_empty(), "it may have 256 GB");
     let finding = checked.finding("config_risky");
-    assert!(finding.summary.contains("no limit is known"), "{}", finding.summary);
+    assert!(finding.summary().contains("no limit is known"), "{}", finding.summary());
     assert!(steps(&checked, "config_risky")[0].text.contains("host_memory_bytes"), "{finding:?}");
 
     let mut configured = Analyzer::new();
@@ -285,7 +285,7 @@ fn machines_behind_one_nat_address_are_not_one_host() {
     // Without `cluster-announce-ip`, a node announces an address of its own machine.
     let one_host = analyze(&one_address);
     assert!(one_host.finding("memory_exhaustion").headline.contains("host 203.0.113.7"));
-    assert!(one_host.finding("memory_exhaustion").summary.contains("6 nodes use 18.0 GB"));
+    assert!(one_host.finding("memory_exhaustion").summary().contains("6 nodes use 18.0 GB"));
     assert_eq!(one_host.findings("failure_domain_risk").len(), 1);
 }
 
@@ -321,7 +321,7 @@ fn replica_above_its_maxmemory_fills_its_host_and_the_keys_are_not_blamed() {
     for used_gb in [8.5, 9.2, 9.7] {
         let checked = analyze(&with_large_replica(used_gb));
 
-        let summary = &checked.finding("memory_exhaustion").summary;
+        let summary = &checked.finding("memory_exhaustion").summary();
         assert!(summary.contains("used by replica 10.0.0.4:6379 beyond what its primary needs"), "{summary}");
         checked.assert_steps("memory_exhaustion", &["Find out what `10.0.0.4:6379` keeps", "Give"]);
     }
@@ -331,7 +331,7 @@ fn replica_above_its_maxmemory_fills_its_host_and_the_keys_are_not_blamed() {
 fn shard_whose_only_replica_would_evict_its_keys_is_not_ready_for_a_failover() {
     let checked = analyze(&with_large_replica(5.0));
 
-    let summary = &checked.finding("failover_not_ready").summary;
+    let summary = &checked.finding("failover_not_ready").summary();
     assert!(summary.contains("10.0.0.4:6379 uses 5.0 GB and has a maxmemory of 2.0 GB"), "{summary}");
     checked.assert_steps("failover_not_ready", &["Remove the weakness"]);
     assert!(
@@ -360,7 +360,7 @@ fn announced_address_at_which_the_nodes_listen_is_one_machine() {
 
     let checked = analyzer.poll(&bound);
 
-    assert!(checked.finding("memory_exhaustion").summary.contains("6 nodes use 9.0 GB of its 10.0 GB"));
+    assert!(checked.finding("memory_exhaustion").summary().contains("6 nodes use 9.0 GB of its 10.0 GB"));
 }
 
 #[test]
@@ -389,7 +389,7 @@ fn keys_of_all_databases_count() {
     assert!(analyze(&even).is_clear_so_far("load_imbalanced"));
 
     let hot = analyze(&keys(even.clone(), "m2", 900_000));
-    assert!(hot.finding("load_imbalanced").summary.contains("keys"), "db1 of m2 has most of the keys");
+    assert!(hot.finding("load_imbalanced").summary().contains("keys"), "db1 of m2 has most of the keys");
 
     // COUNTKEYSINSLOT counts one database: 0 keys of the slot in db0 do not mean that nothing is left to move.
     let half = healthy().info("m2", "used_memory", "700000000").info("m1", "used_memory", "900000000");

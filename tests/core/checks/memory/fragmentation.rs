@@ -28,8 +28,8 @@ fn fragmented_memory_is_reported() {
         "10.0.0.1:6379 wastes 300.0 MB through fragmentation, with 200.0 MB in use."
     );
     let end = "and no defragmentation frees them. The ratio is 2.50 (more than 1.50).";
-    assert!(finding.details().starts_with("290.0 MB are outside the allocator, "));
-    assert!(finding.summary.ends_with(end), "{}", finding.summary);
+    assert!(finding.details.starts_with("290.0 MB are outside the allocator, "));
+    assert!(finding.summary().ends_with(end), "{}", finding.summary());
     assert_eq!(*find_evidence(finding, "lost_limit"), EvidenceValue::Bytes(100_000_000));
 
     let inside = with_fragmentation("2.50", "300000000").info("m1", "allocator_frag_bytes", "280000000");
@@ -82,7 +82,7 @@ fn with_gaps() -> Cluster {
 
 #[track_caller]
 fn assert_cause(checked: &CheckedPoll, words: &str, first_step: &str) {
-    let details = checked.finding(CODE).details();
+    let details = &checked.finding(CODE).details;
     let steps = checked.shown_steps(CODE);
     assert!(details.contains(words), "{details}\n{steps:#?}");
     assert!(steps[0].starts_with(first_step), "{details}\n{steps:#?}");

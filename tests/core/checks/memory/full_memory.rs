@@ -46,7 +46,7 @@ fn analyze_with_slot(cluster: &Cluster, keys: u64, memory_bytes: Option<u64>) ->
 
 fn assert_summary_ends(checked: &CheckedPoll, end: &str) {
     checked.firing();
-    let summary = &checked.finding(FULL).summary;
+    let summary = &checked.finding(FULL).summary();
     assert!(summary.ends_with(end), "{summary}");
 }
 
@@ -83,7 +83,7 @@ fn bus_link_that_does_not_drain_is_the_cause() {
         links.slowest_peer = Some(cluster.id("m2"));
     });
 
-    let summary = &checked.finding(FULL).summary;
+    let summary = &checked.finding(FULL).summary();
     assert!(summary.contains("%. The cluster bus link from 10.0.0.1:6379 to 10.0.0.2:6379 does not drain."));
     checked.assert_steps(
         FULL,

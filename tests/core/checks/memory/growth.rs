@@ -50,7 +50,7 @@ fn names_what_grows_and_looks_for_large_keys_only_if_they_can_be_the_cause() {
     ] {
         let checked = grow(policy, [[800, 1, 800, 400], now]);
 
-        let summary = &checked.finding("memory_exhaustion").summary;
+        let summary = &checked.finding("memory_exhaustion").summary();
         assert!(summary.contains(words), "{summary}");
 
         let commands = commands(&checked, "memory_exhaustion").concat();
@@ -63,7 +63,7 @@ fn names_what_grows_and_looks_for_large_keys_only_if_they_can_be_the_cause() {
 #[test]
 fn steady_memory_has_no_growth() {
     let checked = grow("noeviction", [[890, 1, 890, 1], [900, 1, 900, 1]]);
-    assert!(!checked.finding("memory_exhaustion").summary.contains("In the last"));
+    assert!(!checked.finding("memory_exhaustion").summary().contains("In the last"));
 }
 
 #[test]
@@ -71,9 +71,9 @@ fn eviction_of_small_keys_is_no_growth_of_their_size() {
     let job = grow("volatile-lru", [[1000, 1, 400, 300], [1000, 1, 104, 0]]);
     let one_list = grow("volatile-lru", [[1000, 1, 400, 300], [1000, 1, 100, 0]]);
 
-    let summary = &job.finding("memory_exhaustion").summary;
+    let summary = &job.finding("memory_exhaustion").summary();
     assert!(summary.contains("the keys without a TTL rose from 100,000 to 104,000."), "{summary}");
-    let summary = &one_list.finding("memory_exhaustion").summary;
+    let summary = &one_list.finding("memory_exhaustion").summary();
     assert!(!summary.contains("average size"), "{summary}");
 }
 
@@ -81,7 +81,7 @@ fn eviction_of_small_keys_is_no_growth_of_their_size() {
 fn job_is_still_named_after_it_has_evicted_the_small_keys() {
     let checked = grow("volatile-lru", [[900, 1, 390, 300], [1000, 1, 400, 300], [1000, 1, 100, 0]]);
 
-    let summary = &checked.finding("memory_exhaustion").summary;
+    let summary = &checked.finding("memory_exhaustion").summary();
     assert!(summary.contains("the keys without a TTL rose from 90,000 to 100,000."), "{summary}");
 }
 
@@ -95,7 +95,7 @@ fn node_that_has_evicted_all_keys_with_a_ttl_is_not_said_to_evict_nothing() {
     let evicted = poll_once(&full.clone().info("m1", "evicted_keys", "800"));
     let never = poll_once(&full.info("m1", "evicted_keys", "0"));
 
-    let summary = &evicted.finding("memory_exhaustion").summary;
+    let summary = &evicted.finding("memory_exhaustion").summary();
     assert!(summary.contains("It has evicted 800 keys so far. No key with a TTL is left"), "{summary}");
-    assert!(never.finding("memory_exhaustion").summary.contains("so it evicts nothing"));
+    assert!(never.finding("memory_exhaustion").summary().contains("so it evicts nothing"));
 }

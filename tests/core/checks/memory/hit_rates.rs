@@ -142,7 +142,7 @@ fn collapse_is_found_within_two_minutes_and_lasts_until_the_hit_rate_is_back() {
     assert_eq!(checked.is_due(CODE), Some(true));
 
     let finding = checked.finding(CODE);
-    assert!(finding.summary.contains("keys/s evicted by 10.0.0.1:6379, at its maxmemory of 1.0 GB"));
+    assert!(finding.summary().contains("keys/s evicted by 10.0.0.1:6379, at its maxmemory of 1.0 GB"));
     let ratio = |name| evidence(finding, name).parse::<f64>().unwrap();
     assert!((ratio("hit_rate") - 0.4).abs() < 0.02);
     assert!((ratio("hit_rate_before") - 0.9).abs() < 0.02);
@@ -292,7 +292,7 @@ fn lose_keys(evictions: u64) -> Cache {
 fn mass_eviction_is_found_within_seconds_and_stays_while_the_hit_rate_suffers() {
     let mut cache = lose_keys(7_000);
     let checked = cache.await_findings(1, 15, &[(20.0, 0.3)]);
-    assert!(checked.finding(CODE).summary.starts_with("70 % of the keys evicted by 10.0.0.1:6379"));
+    assert!(checked.finding(CODE).summary().starts_with("70 % of the keys evicted by 10.0.0.1:6379"));
     assert_eq!(cache.assert_findings(1, 960, &[(20.0, 0.3)]).is_due(CODE), Some(true));
     cache.await_findings(0, 180, &[(20.0, 0.99)]);
 }
@@ -378,7 +378,7 @@ fn mass_eviction_keeps_its_cause_after_the_cause_has_gone() {
 
         let finding = checked.finding(CODE);
         let sentence = format!("70 % of the keys evicted by 10.0.0.1:6379. That is because {cause}");
-        assert!(finding.summary.starts_with(&sentence), "{}", finding.summary);
+        assert!(finding.summary().starts_with(&sentence), "{}", finding.summary());
         assert_eq!(finding.situation, situation);
         assert_eq!(count_mass_evictions(&checked), 1);
         assert!(checked.firing().contains(&CODE));
@@ -394,7 +394,7 @@ fn gradual_mass_eviction_is_one_event_that_a_state_file_keeps() {
     let checked = cache.await_findings(1, 20, &[(20.0, 0.4)]);
 
     let beginning = "60 % of the keys evicted by 10.0.0.1:6379. That is because buffers of clients";
-    assert!(checked.finding(CODE).summary.starts_with(beginning));
+    assert!(checked.finding(CODE).summary().starts_with(beginning));
     assert_eq!(count_mass_evictions(&checked), 1);
     assert!(commands(&checked, CODE)[0].contains("CONFIG SET maxmemory-clients"));
 }

@@ -16,7 +16,7 @@ fn memory_near_maxmemory_is_reported() {
     assert_eq!(checked.firing_of(&NODE_CHECKS), ["memory_exhaustion"]);
     let finding = checked.finding("memory_exhaustion");
     assert_eq!(
-        finding.summary,
+        finding.summary(),
         "Memory of 10.0.0.2:6379 is 90 % full, more than 80 %. It uses 900.0 MB of its maxmemory of 1.0 GB. It evicts nothing \
          (noeviction) and refuses writes when full."
     );
@@ -66,7 +66,7 @@ fn exhausted_memory_of_a_host_is_reported() {
     assert_eq!(checked.firing_of(&NODE_CHECKS), ["memory_exhaustion"]);
     let finding = checked.finding("memory_exhaustion");
     assert_eq!(
-        finding.summary,
+        finding.summary(),
         "Memory of host localhost is 95 % full, more than 80 %. 6 nodes use 24.0 GB of its 25.3 GB. The kernel may kill one of \
          them."
     );

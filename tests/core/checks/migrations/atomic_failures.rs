@@ -93,7 +93,7 @@ fn equal_failures_of_atomic_migrations_are_described_once() {
     }
 
     let checked = poll_once(&failed);
-    let summary = &checked.finding("migration_stalled").summary;
+    let summary = &checked.finding("migration_stalled").summary();
     assert_eq!(summary.matches("reports that it failed").count(), 1, "{summary}");
 }
 

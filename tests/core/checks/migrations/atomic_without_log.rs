@@ -114,7 +114,7 @@ fn migration_without_data_is_stalled() {
         let stalled = polls.poll_for(15, |_| running(100));
         let finding = stalled.finding("migration_stalled");
         let wanted = "Slot migration stalled: from 10.0.0.1:6379 to 10.0.0.2:6379. State: no data for";
-        assert!(finding.summary.starts_with(wanted), "{}", finding.summary);
+        assert!(finding.summary().starts_with(wanted), "{}", finding.summary());
         assert_eq!(evidence(finding, "mechanism"), "atomic");
 
         assert!(polls.poll(&running(200)).is_clear("migration_stalled"), "data arrives again");
@@ -198,7 +198,7 @@ fn full_target_is_reported_without_the_log() {
     polls.poll(&full(1));
     let checked = polls.poll(&full(2));
 
-    let summary = &checked.finding("migration_unsafe").summary;
+    let summary = &checked.finding("migration_unsafe").summary();
     assert!(summary.contains("an unknown amount is still to come"), "{summary}");
 
     assert!(Polls::new().poll(&running(1)).unknown("migration_unsafe").contains("without its log"));

@@ -64,9 +64,9 @@ fn stall(states: &[Cluster]) -> CheckedPoll {
 
 #[track_caller]
 fn assert_cause(finding: &Finding, words: &str, situation: &str) {
-    let first = finding.details().split(". ").next().unwrap();
-    assert!(first.contains(words), "{}", finding.summary);
-    assert_eq!(finding.situation, situation, "{}", finding.summary);
+    let first = finding.details.split(". ").next().unwrap();
+    assert!(first.contains(words), "{}", finding.summary());
+    assert_eq!(finding.situation, situation, "{}", finding.summary());
 }
 
 #[test]
@@ -99,7 +99,7 @@ fn second_sentence_names_why_migrate_has_failed() {
         let checked = stall(&[open(cluster)]);
 
         assert_cause(checked.finding(STALLED), words, situation);
-        assert!(!checked.finding(STALLED).summary.contains("earlier migration"));
+        assert!(!checked.finding(STALLED).summary().contains("earlier migration"));
         assert!(commands(&checked, STALLED).concat().contains("repair close-slots"), "{situation}");
     }
 }
@@ -166,7 +166,7 @@ fn failure_before_the_first_poll_leaves_the_causes_open() {
     let checked = poll_once(&earlier.importing("m2", 300, "m1"));
 
     assert_cause(checked.finding(STALLED), "timed out or could not connect", "migrate_timed_out");
-    assert!(checked.finding(STALLED).summary.contains("earlier migration"));
+    assert!(checked.finding(STALLED).summary().contains("earlier migration"));
     assert!(steps(&checked, STALLED)[0].text.starts_with("Test whether"));
 }
 
@@ -175,7 +175,7 @@ fn stopped_migration_has_the_steps_for_its_failure_before_it_counts_as_stalled()
     let (_, checked) = poll_until(400, &[open(timed_out())]);
 
     let finding = checked.finding("migration_slow");
-    assert!(finding.details().contains("5 keys are left. MIGRATE timed out"), "{}", finding.summary);
+    assert!(finding.details.contains("5 keys are left. MIGRATE timed out"), "{}", finding.summary());
     assert_eq!(finding.situation, "migrate_timed_out");
 }
 
@@ -187,6 +187,6 @@ fn slow_migration_names_a_failure_after_which_keys_have_moved() {
     let (_, checked) = poll_until(600, &states);
 
     let finding = checked.finding("migration_slow");
-    assert!(finding.details().contains("4 keys are left. MIGRATE timed out"), "{}", finding.summary);
+    assert!(finding.details.contains("4 keys are left. MIGRATE timed out"), "{}", finding.summary());
     assert_eq!(finding.situation, "migrate_has_failed");
 }

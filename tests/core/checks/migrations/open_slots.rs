@@ -16,11 +16,11 @@ fn failed_migrate_is_named_with_its_consequence() {
     let checked = analyze(&half_open().info("m1", "errorstat_IOERR", "count=2"));
 
     let finding = checked.finding(STALLED);
-    assert!(finding.summary.contains("MIGRATE timed out or could not connect"), "{}", finding.summary);
-    assert!(finding.summary.contains("both nodes have the key"));
+    assert!(finding.summary().contains("MIGRATE timed out or could not connect"), "{}", finding.summary());
+    assert!(finding.summary().contains("both nodes have the key"));
     assert_eq!(evidence(finding, "failed_migrate_calls"), "10.0.0.1:6379: 2");
 
-    assert!(!analyze(&half_open()).finding(STALLED).summary.contains("MIGRATE"));
+    assert!(!analyze(&half_open()).finding(STALLED).summary().contains("MIGRATE"));
 }
 
 #[test]

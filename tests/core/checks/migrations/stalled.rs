@@ -61,7 +61,7 @@ fn failover_is_the_cause_after_the_old_source_has_returned() {
     let after = healthy().promote("r1").importing("m2", 300, "m1");
     let checked = poll_twice(&after, &after);
 
-    let summary = &checked.finding("migration_stalled").summary;
+    let summary = &checked.finding("migration_stalled").summary();
     assert!(
         summary.contains(": the source failed over to 10.0.0.4:6379 during the migration; left open"),
         "{summary}"
@@ -86,9 +86,9 @@ fn target_that_has_missed_the_failover_of_its_source_leads_to_the_open_slot() {
         let mut judged = 0;
         for code in ["commands_refused", "slot_maps_disagree"] {
             for finding in with_errors.findings(code) {
-                assert_eq!(finding.situation, "import_hides_the_owner", "{}", finding.summary);
-                assert!(finding.summary.contains("slot 300"));
-                assert!(!finding.summary.contains("Promote"));
+                assert_eq!(finding.situation, "import_hides_the_owner", "{}", finding.summary());
+                assert!(finding.summary().contains("slot 300"));
+                assert!(!finding.summary().contains("Promote"));
                 judged += 1;
             }
         }
@@ -109,7 +109,7 @@ fn slot_open_on_one_end_is_reported_as_stalled() {
     let finding = source.finding("migration_stalled");
     assert_eq!(evidence(finding, "reasons"), "only_source_open: 300");
     assert_eq!(
-        finding.summary,
+        finding.summary(),
         "Slot migration stalled: slot 300 from 10.0.0.1:6379 to 10.0.0.2:6379. State: left open on 10.0.0.1:6379 only."
     );
 

@@ -49,7 +49,7 @@ fn killed_tool_loses_its_speed_and_gets_its_steps_within_two_minutes() {
     let (_, last) = polls.last().unwrap();
     assert_eq!(last.firing_of(&[SLOW, STALLED]), [SLOW]);
     assert_eq!(
-        last.finding(SLOW).summary,
+        last.finding(SLOW).summary(),
         "Slot migration stopped: no key has moved from 10.0.0.1:6379 to 10.0.0.2:6379 for 100 s. Slot 300 has been open for 115 s. \
          980 keys are left."
     );

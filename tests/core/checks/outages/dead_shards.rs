@@ -50,7 +50,7 @@ fn dead_shard_comes_before_the_lost_quorum() {
     for poll in [&checked, &analyze(&crashed)] {
         let finding = poll.finding("quorum_lost");
         assert_eq!(finding.headline, headline);
-        assert!(finding.details().contains("4 of 6 nodes"), "{}", finding.summary);
+        assert!(finding.details.contains("4 of 6 nodes"), "{}", finding.summary());
     }
 }
 
@@ -63,7 +63,7 @@ fn many_dead_shards_are_counted_and_the_first_ones_named() {
     let checked = wait_for_pages(&mut zones, &crashed);
 
     assert_eq!(read_page(&checked, "quorum_lost"), "4 shards have no live node, and the quorum is lost.");
-    let details = checked.finding("quorum_lost").details();
+    let details = &checked.finding("quorum_lost").details;
     let primaries = "Their primaries are 10.0.0.1:6379, 10.0.0.2:6379, 10.0.0.3:6379 and 1 more.";
     assert!(details.starts_with(primaries), "{details}");
 }
@@ -77,7 +77,7 @@ fn lost_quorum_names_a_shard_that_died_earlier() {
     let checked = wait_for_pages(&mut zones, &lose_with_quorum(before, &["m2"]));
 
     assert!(read_page(&checked, "quorum_lost").starts_with("The shard of 10.0.0.1:6379 has no live node"));
-    assert!(checked.finding("quorum_lost").summary.contains("1 of 3 voting primaries"));
+    assert!(checked.finding("quorum_lost").summary().contains("1 of 3 voting primaries"));
 }
 
 #[test]
@@ -114,11 +114,11 @@ fn split_brain_stays_first_and_is_followed_by_the_dead_shard() {
     let checked = poll_twice(&cut, &cut);
 
     let finding = &checked.findings("split_brain")[0];
-    assert!(finding.headline.starts_with("Split brain in 2 shards"), "{}", finding.summary);
+    assert!(finding.headline.starts_with("Split brain in 2 shards"), "{}", finding.summary());
     assert!(
-        finding.details().starts_with("The shard of 10.0.0.3:6379 has no live node."),
+        finding.details.starts_with("The shard of 10.0.0.3:6379 has no live node."),
         "{}",
-        finding.summary
+        finding.summary()
     );
 }
 
@@ -133,7 +133,7 @@ fn shard_is_not_dead_while_a_node_loads_refuses_the_exporter_or_is_seen_by_its_p
         let uncovered = analyze(&failed(cluster, "m1"));
 
         for finding in [without_quorum.finding("quorum_lost"), uncovered.finding("slots_uncovered")] {
-            assert!(!finding.summary.contains(NO_LIVE_NODE), "{}", finding.summary);
+            assert!(!finding.summary().contains(NO_LIVE_NODE), "{}", finding.summary());
         }
     }
 }

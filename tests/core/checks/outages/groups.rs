@@ -119,7 +119,7 @@ fn every_loser_is_saved_and_held_before_the_network_returns_with_as_many_command
                 assert!(line.contains(&zones.list_addresses(&[&format!("{name}{shard}")])), "{line}");
             }
         }
-        assert!(checked.findings("node_suspected").iter().all(|it| !it.summary.contains("open to")));
+        assert!(checked.findings("node_suspected").iter().all(|it| !it.summary().contains("open to")));
     }
 }
 

@@ -34,13 +34,13 @@ fn poll_sending(cluster: &Cluster, rates: &[(&str, u64)]) -> CheckedPoll {
 }
 
 fn find_note<'a>(checked: &'a CheckedPoll, code: &str) -> Option<&'a str> {
-    checked.0.notes.iter().find(|note| note.code == code).map(|note| &*note.content.summary)
+    checked.0.notes.iter().find(|note| note.code == code).map(|note| &*note.content.summary().leak())
 }
 
 #[track_caller]
 fn assert_cause(checked: &CheckedPoll, words: &str, situation: &str) {
     let finding = checked.finding(CODE);
-    assert!(finding.details().split(". ").next().unwrap().contains(words), "{}", finding.summary);
+    assert!(finding.details.split(". ").next().unwrap().contains(words), "{}", finding.summary());
     assert_eq!(finding.situation, situation);
 }
 

@@ -105,7 +105,7 @@ fn slow_link_without_a_limit_is_reported_with_its_peer_and_its_delay() {
         finding.headline,
         "Cluster bus saturated on 10.0.0.1:6379: a ping to 10.0.0.2:6379 has waited for 45 s."
     );
-    assert!(finding.details().contains("hold 16.2 MB, and grow by 360.0 kB/s"), "{}", finding.summary);
+    assert!(finding.details.contains("hold 16.2 MB, and grow by 360.0 kB/s"), "{}", finding.summary());
     checked.assert_steps(
         CODE,
         &[

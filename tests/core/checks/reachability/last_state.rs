@@ -27,7 +27,7 @@ fn saving() -> Cluster {
 
 #[track_caller]
 fn assert_says(checked: &CheckedPoll, code: &str, words: &str) {
-    let summary = &checked.finding(code).summary;
+    let summary = &checked.finding(code).summary();
     assert!(summary.contains(words), "{summary}");
 }
 
@@ -108,7 +108,7 @@ fn work_that_had_ended_or_is_long_ago_is_not_named() {
     let results = [watch(&[saving(), healthy(), dead.clone()]), away.poll(&dead, 2), watch(&[joining, dead])];
 
     for checked in results {
-        let summary = &checked.finding("slots_uncovered").summary;
+        let summary = &checked.finding("slots_uncovered").summary();
         assert!(!summary.contains("When last seen"), "{summary}");
     }
 }

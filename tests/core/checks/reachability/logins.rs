@@ -24,8 +24,8 @@ fn changed_password_of_the_exporter_does_not_page() {
 
         assert_eq!(checked.firing(), ["view_incomplete"], "{error}");
         let finding = checked.finding("view_incomplete");
-        assert!(finding.summary.starts_with("Exporter locked out: 6 of 6 nodes"), "{}", finding.summary);
-        assert!(finding.summary.contains("password"), "{}", finding.summary);
+        assert!(finding.summary().starts_with("Exporter locked out: 6 of 6 nodes"), "{}", finding.summary());
+        assert!(finding.summary().contains("password"), "{}", finding.summary());
     }
 }
 
@@ -35,7 +35,7 @@ fn user_that_exists_on_some_nodes_only_is_to_be_created_on_the_others() {
         QueryError::Auth("WRONGPASS invalid username-password pair or user is disabled.".to_owned());
     let cluster = healthy().silent("m1", missing.clone()).silent("m2", missing);
 
-    let summary = &analyze(&cluster).finding("view_incomplete").summary.clone();
+    let summary = &analyze(&cluster).finding("view_incomplete").summary().clone();
 
     assert!(summary.contains("Create the same user"), "{summary}");
 }
@@ -49,7 +49,7 @@ fn exporter_that_starts_with_a_wrong_password_does_not_page() {
     let checked = analyzer.poll(&locked_out(healthy(), "WRONGPASS invalid username-password pair"));
 
     assert_eq!(checked.firing(), ["view_incomplete"]);
-    assert!(checked.finding("view_incomplete").summary.starts_with("Exporter locked out"));
+    assert!(checked.finding("view_incomplete").summary().starts_with("Exporter locked out"));
 }
 
 #[test]
@@ -74,7 +74,7 @@ fn servers_that_reply_without_cluster_commands_do_not_page() {
 
     assert_eq!(checked.firing(), ["view_incomplete"]);
     let finding = checked.finding("view_incomplete");
-    assert!(finding.summary.contains("not in cluster mode"), "{}", finding.summary);
+    assert!(finding.summary().contains("not in cluster mode"), "{}", finding.summary());
 }
 
 #[test]
@@ -84,7 +84,7 @@ fn unreachable_cluster_names_the_connection_limit_as_its_cause() {
 
     let checked = analyze_second(&healthy(), &full.later(POLL));
 
-    let summary = &checked.finding("cluster_unreachable").summary;
+    let summary = &checked.finding("cluster_unreachable").summary();
     assert!(summary.ends_with("Error: connection rejected: ERR max number of clients reached."), "{summary}");
     assert_eq!(checked.findings("clients_near_limit").len(), 6);
 }

@@ -48,7 +48,7 @@ fn missing_optional_permission_is_a_note_and_changes_no_verdict() {
 
     let some = only_note(&checked);
     assert_eq!(some.subject.nodes.len(), 2);
-    assert!(some.summary.ends_with("10.0.0.1:6379, 10.0.0.2:6379 refuse an optional command to user mon"));
+    assert!(some.summary().ends_with("10.0.0.1:6379, 10.0.0.2:6379 refuse an optional command to user mon"));
     assert!(evidence(some, "effects").starts_with("CONFIG GET: address_lost, "));
     assert_eq!(evidence(some, "acl"), "ACL SETUSER mon +config|get");
 

@@ -93,8 +93,8 @@ fn node_suspected() {
         "39 of 39 peers flag {} as PFAIL or FAIL, but it replies to this exporter. It is flagged by ",
         label(&large, "m1")
     );
-    assert!(finding.summary.starts_with(&begins), "{}", finding.summary);
-    assert!(finding.summary.contains(", and 19 more. "), "{}", finding.summary);
+    assert!(finding.summary().starts_with(&begins), "{}", finding.summary());
+    assert!(finding.summary().contains(", and 19 more. "), "{}", finding.summary());
     assert_eq!(evidence(finding, "suspected_by").split(", ").count(), 20);
     assert_eq!(evidence(finding, "and_more"), "19");
 
@@ -135,7 +135,7 @@ fn partitioned() {
     let finding = checked.finding("partitioned");
     let side = |names: &[&str]| names.iter().map(|n| label(&cluster, n)).collect::<Vec<_>>().join(", ");
     assert_eq!(
-        finding.summary,
+        finding.summary(),
         format!(
             "Network partition: 2 groups of nodes flag each other as PFAIL or FAIL. Group 1 has the quorum: {}. Group 2: {}.",
             side(&["m2", "m3", "r2", "r3"]),
@@ -182,7 +182,7 @@ fn view_incomplete() {
     assert_fires_only(&healthy().refuse("m1", CommandId::ConfigGet, noperm), &[]);
 
     let checked = analyze(&healthy().refuse("m1", CommandId::ClusterInfo, "ERR unknown command 'CLUSTER'"));
-    assert!(checked.finding("view_incomplete").summary.contains("renamed"));
+    assert!(checked.finding("view_incomplete").summary().contains("renamed"));
 }
 
 #[test]

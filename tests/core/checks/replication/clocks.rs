@@ -145,7 +145,7 @@ fn clocks_that_were_all_set_back_are_reported_without_a_handover() {
     let cluster = on_all(healthy(), |cluster, name| cluster.clock_set_back(name, Duration::from_secs(3600)));
     let checked = poll_once(&cluster);
 
-    let summary = &checked.finding("clock_skew").summary;
+    let summary = &checked.finding("clock_skew").summary();
     assert!(summary.contains("60 min behind"), "{summary}");
     assert!(summary.contains("set back"), "{summary}");
     assert_eq!(checked.shown_commands("clock_skew"), [""; 0]);
@@ -161,7 +161,7 @@ fn clock_of_the_exporter_is_doubted_when_all_nodes_agree() {
         let note = checked.0.notes.iter().find(|note| note.code == "exporter_clock_differs");
         assert_eq!(note.is_some(), expected.is_some(), "{seconds}");
         if let (Some(note), Some(words)) = (note, expected) {
-            let summary = &note.content.summary;
+            let summary = &note.content.summary();
             assert!(summary.contains(words), "{summary}");
             assert!(summary.contains("may be the wrong one"), "{summary}");
         }

@@ -18,7 +18,7 @@ fn link_to_a_primary_that_the_exporter_does_not_reach_is_reported_once_the_prima
 fn silent_primary_excuses_no_link_of_another_shard() {
     let checked = poll_once(&healthy().kill("m2").link("r1", Link::Down { seconds: 300 }));
 
-    assert!(checked.finding(LINK).summary.contains("replica 10.0.0.4:6379"));
+    assert!(checked.finding(LINK).summary().contains("replica 10.0.0.4:6379"));
 }
 
 #[test]

@@ -74,7 +74,7 @@ fn replica_disconnected_for_its_output_buffer_is_reported() {
     assert_eq!(*find_evidence(finding, "cut_off_for_output_buffer"), EvidenceValue::Count(1));
     let cause =
         "within 15 min. That is because the primary disconnected a replica at its output buffer limit.";
-    assert!(finding.summary.contains(cause), "{}", finding.summary);
+    assert!(finding.summary().contains(cause), "{}", finding.summary());
 
     assert!(
         poll_all(&[poll(1, 0), poll(1, 5), poll(1, 9)]).is_clear("resync_loop"),

@@ -105,7 +105,7 @@ fn new_replica_may_be_in_its_full_sync_when_it_is_first_seen() {
 fn child_that_only_gets_older_is_a_hung_sync() {
     let checked = poll_until_due(&mut start_sync(), |it, _| save(it, 0));
 
-    let summary = &checked.finding(LINK).summary;
+    let summary = &checked.finding(LINK).summary();
     assert!(summary.contains("has reported no progress for 3 min"), "{summary}");
     checked.assert_steps(LINK, &["Find the child process of `10.0.0.1:6379`", "End that child"]);
 }
@@ -135,7 +135,7 @@ fn full_sync_that_needs_more_than_an_hour_is_reported_in_every_phase() {
     for (name, phase) in PHASES {
         let polls = poll_sync(&mut start_sync(), 0..8, phase);
 
-        let summary = &polls[7].finding(LINK).summary;
+        let summary = &polls[7].finding(LINK).summary();
         assert!(
             summary.contains("At the present rate, this phase takes about 83 min more."),
             "{name}: {summary}"
@@ -151,7 +151,7 @@ fn replica_with_readers_is_reported_during_a_full_sync_that_makes_progress() {
 
     let checked = poll_until_due(&mut stream, |it, poll| send_file(it, 10 * poll));
 
-    let summary = &checked.finding(LINK).summary;
+    let summary = &checked.finding(LINK).summary();
     assert!(summary.ends_with("Clients read from this replica, and get old values."), "{summary}");
     checked.assert_steps(LINK, &["Send the reads", "Find out what slows", "Let the sync finish"]);
 }
@@ -209,7 +209,7 @@ fn replica_that_needs_a_quarter_of_an_hour_to_catch_up_lags() {
     let checked = reconnect().poll([2000, 2200, 2200], 22);
 
     assert_eq!(checked.is_due(LAG), Some(true));
-    let summary = &checked.finding(LAG).summary;
+    let summary = &checked.finding(LAG).summary();
     assert!(summary.contains("is gone in about 15 min"), "{summary}");
 }
 
@@ -221,6 +221,6 @@ fn replica_with_readers_lags_although_it_catches_up_soon() {
     let checked = stream.poll([2000, 3000, 3000], 22);
 
     assert_eq!(checked.is_due(LAG), Some(true));
-    let summary = &checked.finding(LAG).summary;
+    let summary = &checked.finding(LAG).summary();
     assert!(summary.contains("Clients read from this replica, and get old values."), "{summary}");
 }

@@ -14,7 +14,7 @@ fn replica_beyond_the_backlog_is_reported() {
     assert_eq!(checked.firing_of(&NODE_CHECKS), ["replication_lag_critical"]);
     let finding = checked.finding("replication_lag_critical");
     assert_eq!(
-        finding.summary,
+        finding.summary(),
         format!(
             "Replica {} lags 600.0 kB behind its primary 10.0.0.1:6379. Cause: either the link is too slow, or the replica is \
              held up by a disk, a processor, swap or clients. The alert threshold for the lag is 524.3 kB, because the \

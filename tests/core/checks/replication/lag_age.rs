@@ -14,7 +14,7 @@ fn write_that_is_missing_for_30_seconds_is_reported_at_once() {
     assert!(stream.poll([0; 3], 5).is_clear(LAG));
 
     let checked = stream.poll([0; 3], 2);
-    let summary = &checked.finding(LAG).summary;
+    let summary = &checked.finding(LAG).summary();
     assert!(summary.contains("lags 50 B (40 s)"), "{summary}");
     assert!(summary.ends_with("The alert threshold for the lag is 30 s."), "{summary}");
 

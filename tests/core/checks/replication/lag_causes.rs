@@ -14,7 +14,7 @@ const NOT_APPLIED: [u64; 3] = [400_000, 400_000, 0];
 /// The situation, and the summary from the cause on.
 fn describe(checked: &CheckedPoll) -> (&str, &str) {
     let finding = checked.finding(LAG);
-    (finding.situation, finding.summary.split_once("10.0.0.1:6379. Cause: ").unwrap().1)
+    (finding.situation, finding.summary().leak().split_once("10.0.0.1:6379. Cause: ").unwrap().1)
 }
 
 #[track_caller]

@@ -14,7 +14,7 @@ fn replica_without_its_link_is_reported() {
     assert_eq!(checked.firing_of(&NODE_CHECKS), ["replica_link_down", "replicas_missing"]);
     let finding = checked.finding("replica_link_down");
     assert_eq!(
-        finding.summary,
+        finding.summary(),
         "Replication link down for 42 s: replica 10.0.0.4:6379 has no link to 10.0.0.1:6379."
     );
     assert_eq!(*find_evidence(finding, "down"), EvidenceValue::Seconds(42.0));
@@ -30,7 +30,10 @@ fn replica_without_its_link_is_reported() {
 
     let stuck = poll_twice(&syncing("2000"), &syncing("2000"));
     assert!(
-        stuck.finding("replica_link_down").summary.ends_with("A full sync is in progress, 2.0 kB received.")
+        stuck
+            .finding("replica_link_down")
+            .summary()
+            .ends_with("A full sync is in progress, 2.0 kB received.")
     );
 
     let saving = syncing("0").info("m1", "rdb_bgsave_in_progress", "1");
@@ -38,7 +41,7 @@ fn replica_without_its_link_is_reported() {
     assert!(poll_twice(&waiting("1"), &waiting("1025")).is_clear("replica_link_down"));
 
     let ignored = poll_twice(&syncing("0"), &syncing("0"));
-    assert!(ignored.finding("replica_link_down").summary.ends_with("received nothing yet."));
+    assert!(ignored.finding("replica_link_down").summary().ends_with("received nothing yet."));
 
     let loading = |loaded: &str| {
         let cluster = healthy().link("r1", Link::Down { seconds: 9 }).loading("r1");
@@ -67,10 +70,10 @@ fn version_that_cannot_load_the_data_of_its_primary_is_named() {
     };
 
     let finding = polls("7.0.15");
-    assert!(finding.summary.contains("unable to load the data: redis 7.0.15 on "), "{}", finding.summary);
+    assert!(finding.summary().contains("unable to load the data: redis 7.0.15 on "), "{}", finding.summary());
 
     for version in ["7.2.1", "8.0.2"] {
-        assert!(!polls(version).summary.contains("unable to load"), "{version}");
+        assert!(!polls(version).summary().contains("unable to load"), "{version}");
     }
 }
 

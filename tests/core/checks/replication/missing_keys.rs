@@ -28,7 +28,7 @@ fn with_one_of_two_emptied() -> Cluster {
 fn replica_with_far_fewer_keys_has_one_alert_and_is_no_candidate() {
     let checked = Timeline::new().poll(&with_emptied(healthy(), "r1"), 64);
 
-    let summary = &checked.finding(LAG).summary;
+    let summary = &checked.finding(LAG).summary();
     assert!(summary.starts_with("Replica 10.0.0.4:6379 has only 359 of "), "{summary}");
     assert_eq!(checked.finding("failover_not_ready").situation, "replica_lacks_keys");
     assert_eq!(checked.is_due(LAG), Some(true));

@@ -64,7 +64,7 @@ fn refusal_of_psync_is_certain_only_if_the_primary_has_counted_it() {
     let describe = |commands: &[_]| {
         let checked = poll_once(&with_calls(after_fallback(), commands));
         let finding = checked.finding(CODE);
-        (finding.situation, finding.summary.contains("probably"))
+        (finding.situation, finding.summary().contains("probably"))
     };
 
     assert_eq!(describe(&[("psync", 1, 1), ("sync", 1, 0)]), ("psync_refused", false));
@@ -107,7 +107,7 @@ fn refused_replconf_is_reported_and_a_tool_that_reads_the_stream_is_not() {
         let checked = poll_once(&cluster);
         let finding = checked.finding("replica_link_down");
         assert_eq!(finding.situation, "replconf_refused");
-        assert_eq!(finding.summary.contains("probably"), is_guess);
+        assert_eq!(finding.summary().contains("probably"), is_guess);
     }
 
     assert!(poll_once(&healthy().info("m1", "slave1", WITHOUT_PORT)).is_clear("replica_link_down"));
@@ -118,7 +118,7 @@ fn replica_without_an_acknowledgement_is_described_as_it_is() {
     let describe = |cluster: Cluster, state: &str| {
         let line = format!("ip=10.0.0.4,port=6379,state={state},offset=0,lag=1");
         let checked = poll_once(&cluster.info("m1", "slave0", &line));
-        checked.findings("replica_link_down").iter().map(|it| it.summary.clone()).collect::<String>()
+        checked.findings("replica_link_down").iter().map(|it| it.summary().clone()).collect::<String>()
     };
 
     assert!(describe(healthy().hang("r1"), "send_bulk").contains("in its full sync"));

@@ -58,9 +58,9 @@ fn single_poll_reports_primaries_that_refuse_all_commands() {
     let finding = checked.finding(CODE);
     assert_eq!(evidence(finding, "reason"), "waiting");
     assert!(
-        finding.summary.starts_with("Commands refused: 3 of 3 primaries refuse all"),
+        finding.summary().starts_with("Commands refused: 3 of 3 primaries refuse all"),
         "{}",
-        finding.summary
+        finding.summary()
     );
 
     let report = render_text([&checked.0].into_iter());
@@ -101,9 +101,9 @@ fn clock_before_the_start_of_the_server_is_named_with_the_time_to_wait() {
     let finding = checked.finding(CODE);
     assert_eq!(evidence(finding, "reason"), "clock_set_back");
     assert!(
-        finding.summary.contains("reaches the old time, in 60 min. Promote a replica"),
+        finding.summary().contains("reaches the old time, in 60 min. Promote a replica"),
         "{}",
-        finding.summary
+        finding.summary()
     );
     assert_eq!(evidence(finding, "replicas_that_could_take_over"), healthy().address("r1").to_string());
 }
@@ -140,7 +140,7 @@ fn refused_writes_are_no_refused_reads() {
 
     let finding = analyze(&fail).finding(CODE).clone();
 
-    assert!(finding.summary.contains("refuses all writes"), "{finding:?}");
+    assert!(finding.summary().contains("refuses all writes"), "{finding:?}");
     assert!(finding.impact.is_none(), "{finding:?}");
 }
 

@@ -10,7 +10,7 @@ fn half_of_the_requests_page_only_if_fewer_succeed() {
 
     assert_eq!(priority(&denied), "P1");
     assert_eq!(
-        denied.finding("commands_refused").summary,
+        denied.finding("commands_refused").summary(),
         "Every GET on 10.0.0.1:6379 has failed with NOPERM for 25 s (70/s). The user lacks a permission. 30 requests/s succeed, \
          usually 100/s."
     );

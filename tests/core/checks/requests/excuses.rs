@@ -34,7 +34,7 @@ fn three_handovers_that_change_no_role_are_reported_until_one_does() {
     let (cluster, checked) = request_handovers(&mut timeline, 3);
     assert_eq!(checked.firing(), vec!["slots_interrupted"]);
     assert_eq!(checked.is_due("slots_interrupted"), Some(true));
-    assert!(checked.finding("slots_interrupted").summary.starts_with("3 manual failovers have timed out"));
+    assert!(checked.finding("slots_interrupted").summary().starts_with("3 manual failovers have timed out"));
     checked.assert_steps(
         "slots_interrupted",
         &["Stop the operator", "Look for that program", "Let the program continue"],
@@ -67,7 +67,7 @@ fn replica_that_keeps_refusing_reads_is_a_p2() {
             ["requests_failing"],
             "{code}"
         );
-        let summary = &checked.finding("requests_failing").summary;
+        let summary = &checked.finding("requests_failing").summary();
         assert!(summary.contains(&format!("refuses 50 requests/s with {code}")));
     }
 }
@@ -90,7 +90,7 @@ fn replica_that_loads_its_file_is_no_failed_primary() {
             timeline.poll(&loading.info("r1", "role", "master").seen_by_all("r1", FailureFlag::Fail), 3);
 
         assert_eq!(checked.firing(), ["replicas_missing", "node_failed"]);
-        let summary = &checked.finding("node_failed").summary;
+        let summary = &checked.finding("node_failed").summary();
         assert!(summary.starts_with("Failed replica"), "{summary}");
         assert!(summary.contains("is loading"), "{summary}");
         checked.assert_steps("node_failed", &["Wait until"]);

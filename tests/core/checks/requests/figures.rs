@@ -279,7 +279,7 @@ fn lookups_of_the_slot_map_are_no_reads_from_a_replica() {
 
         let checked = traffic.poll(&[&lookups[..], &[Ok("get", reads)]].concat(), 6);
 
-        let summary = &checked.finding("replica_link_down").summary;
+        let summary = &checked.finding("replica_link_down").summary();
         assert_eq!(summary.contains("Clients read from this replica"), is_read, "{summary}");
     }
 }

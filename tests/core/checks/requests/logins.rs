@@ -101,7 +101,7 @@ fn logins_of_a_replica_page_only_together_with_others_when_the_requests_end() {
 fn logins_that_failed_from_the_start_name_the_doubt() {
     let checked = Traffic::after(&[FORGOTTEN], 1).poll(&[FORGOTTEN], 1);
 
-    let summary = &checked.finding("client_errors").summary;
+    let summary = &checked.finding("client_errors").summary();
     assert!(summary.contains("the applications are idle, or they are locked out"));
 }
 

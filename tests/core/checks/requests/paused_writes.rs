@@ -80,7 +80,7 @@ fn blocked_writes_page_until_a_write_succeeds() {
     let checked = primary.poll(1, 0, &clients);
     assert_eq!(checked.firing(), [CODE]);
     assert_eq!(
-        checked.finding(CODE).summary,
+        checked.finding(CODE).summary(),
         "Writes paused on 10.0.0.1:6379 by CLIENT PAUSE: writes to its 5461 slots hang."
     );
     assert_eq!(evidence(checked.finding(CODE), "paused_clients"), "3");
@@ -290,7 +290,7 @@ fn suspicion_without_a_list_is_only_a_note() {
     let checked = primary.poll(20, 0, &clients);
     assert!(checked.is_clear(CODE));
     assert!(checked.firing().is_empty());
-    assert!(checked.0.notes[0].content.summary.ends_with("lacks +client|list"));
+    assert!(checked.0.notes[0].content.summary().ends_with("lacks +client|list"));
     assert_eq!(primary.lists, 1);
 
     primary.change(|cluster| cluster.info("m1", "cmdstat_cluster|info", "calls=9"));

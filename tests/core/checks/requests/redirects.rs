@@ -63,7 +63,7 @@ fn try_again_for_a_minute_on_a_migration_without_progress_is_a_failure() {
     let polls = traffic.poll_shards(&usual_and(&[TRY_AGAIN]), &[], 20);
 
     assert!(polls[..11].iter().all(|poll| poll.findings("migration_stalled").is_empty()));
-    assert!(polls[13].finding("migration_stalled").summary.contains("fail with TRYAGAIN (30/s)"));
+    assert!(polls[13].finding("migration_stalled").summary().contains("fail with TRYAGAIN (30/s)"));
     assert_eq!(count_failed(&polls[10]), 0.0);
     assert_eq!(count_failed(&polls[19]) - count_failed(&polls[18]), 150.0);
 

@@ -20,7 +20,7 @@ fn refused_commands_are_reported() {
 
     assert_eq!(checked.firing_of(&NODE_CHECKS), ["commands_refused"]);
     let finding = checked.finding("commands_refused");
-    assert_eq!(finding.summary, "Commands refused by 10.0.0.1:6379: 1.0/s CLUSTERDOWN, 2.0/s OOM.");
+    assert_eq!(finding.summary(), "Commands refused by 10.0.0.1:6379: 1.0/s CLUSTERDOWN, 2.0/s OOM.");
     let refused =
         map([("CLUSTERDOWN", EvidenceValue::PerSecond(1.0)), ("OOM", EvidenceValue::PerSecond(2.0))]);
     assert_eq!(*find_evidence(finding, "refused"), refused);
@@ -71,7 +71,7 @@ fn many_redirects_are_reported() {
 
     assert_eq!(checked.firing_of(&NODE_CHECKS), ["redirect_storm"]);
     let finding = checked.finding("redirect_storm");
-    assert_eq!(finding.summary, "300 redirects/s from primary 10.0.0.1:6379, more than 100/s.");
+    assert_eq!(finding.summary(), "300 redirects/s from primary 10.0.0.1:6379, more than 100/s.");
     assert_eq!(*find_evidence(finding, "moved"), EvidenceValue::PerSecond(200.0));
     assert_eq!(*find_evidence(finding, "ask"), EvidenceValue::PerSecond(100.0));
 

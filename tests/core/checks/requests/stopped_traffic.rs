@@ -19,7 +19,7 @@ fn traffic_that_stops_is_a_note_unless_a_minimum_is_expected() {
     let checked = traffic.poll(&[Ok("get", 1.0), Ok("ping", 50.0)], 100);
 
     let summary = "requests to 10.0.0.1:6379 fell from 100/s to 1.0/s about 8 min ago";
-    assert!(checked.0.notes[0].content.summary.starts_with(summary), "{:?}", checked.0.notes);
+    assert!(checked.0.notes[0].content.summary().starts_with(summary), "{:?}", checked.0.notes);
     assert_eq!(priority(&checked), "");
     assert_eq!(find_impact(&checked).commands, None);
 
@@ -72,7 +72,7 @@ fn application_that_stops_after_a_job_is_compared_with_its_own_rate() {
 
     let checked = traffic.poll(&[], 6);
 
-    assert!(checked.0.notes[0].content.summary.contains("fell from 10/s to"), "{:?}", checked.0.notes);
+    assert!(checked.0.notes[0].content.summary().contains("fell from 10/s to"), "{:?}", checked.0.notes);
 }
 
 #[test]
@@ -108,6 +108,6 @@ fn applications_are_not_called_quiet_while_a_node_refuses_them() {
     let polls = traffic.poll_shards(&[Each::Rejected("set", "OOM", 20.0)], &[], 12);
 
     let notes = &polls[11].0.notes;
-    assert!(notes[0].content.summary.starts_with("requests to 2 primaries fell"), "{notes:?}");
-    assert!(!notes[0].content.summary.contains("quiet"), "{notes:?}");
+    assert!(notes[0].content.summary().starts_with("requests to 2 primaries fell"), "{notes:?}");
+    assert!(!notes[0].content.summary().contains("quiet"), "{notes:?}");
 }

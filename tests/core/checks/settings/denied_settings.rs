@@ -70,7 +70,7 @@ fn problem_in_a_setting_is_reported_or_unknown() {
     }
 
     let drifted = deny(healthy().info("m1", "maxmemory_policy", "allkeys-lru"));
-    assert!(poll_twice(&drifted).finding("config_drift").summary.contains("maxmemory-policy"));
+    assert!(poll_twice(&drifted).finding("config_drift").summary().contains("maxmemory-policy"));
 }
 
 #[test]
@@ -108,7 +108,7 @@ fn only_a_note_with_the_warning_offers_the_permission() {
     let [harmless, settings] = &checked.0.notes[..] else { panic!("{:#?}", checked.0.notes) };
     assert_eq!(evidence(&harmless.content, "acl"), "ACL SETUSER mon +time");
     assert_eq!(evidence(&settings.content, "acl"), "ACL SETUSER mon +config|get");
-    assert!(settings.content.summary.contains("read the servers' passwords"));
+    assert!(settings.content.summary().contains("read the servers' passwords"));
 }
 
 #[test]

@@ -19,7 +19,7 @@ fn differing_safety_settings_are_reported_and_others_are_not() {
     assert_eq!(drift.firing_of(&SETUP_CHECKS), ["config_drift"]);
     let finding = drift.finding("config_drift");
     assert_eq!(
-        finding.summary,
+        finding.summary(),
         "2 settings differ between nodes: appendonly and 1 more. Found: appendonly (no on 5 nodes, yes on 10.0.0.6:6379); \
          maxmemory-policy (allkeys-lru on 10.0.0.2:6379, noeviction on 5 nodes)."
     );
@@ -64,7 +64,7 @@ fn mixed_versions_are_listed() {
     let mixed = poll_once(&healthy().info("m1", "redis_version", "7.0.15"));
     assert_eq!(mixed.firing_of(&SETUP_CHECKS), ["versions_mixed"]);
     assert_eq!(
-        mixed.finding("versions_mixed").summary,
+        mixed.finding("versions_mixed").summary(),
         "2 server versions in one cluster. Found: redis 7.0.15 on 10.0.0.1:6379, redis 7.2.6 on 5 nodes."
     );
 
@@ -88,7 +88,7 @@ fn replica_with_fewer_databases_than_its_primary_is_reported() {
     let checked = poll_once(&lacking);
 
     assert_eq!(
-        checked.finding("config_drift").summary,
+        checked.finding("config_drift").summary(),
         "Replica 10.0.0.4:6379 has cluster-databases 1 and its primary 10.0.0.1:6379 has 4. So the replica lacks some databases, \
          and applies their writes to a wrong database. The primary has 50 keys in these databases."
     );
@@ -99,5 +99,5 @@ fn replica_with_fewer_databases_than_its_primary_is_reported() {
 
     let primary = checked.0.view.index_of(lacking.id("m1")).unwrap();
     let risks = StopSimulation::new(&checked.0).stop(&[primary]).risks;
-    assert!(risks.iter().any(|risk| risk.content.summary.contains("cluster-databases")));
+    assert!(risks.iter().any(|risk| risk.content.summary().contains("cluster-databases")));
 }

@@ -99,7 +99,7 @@ fn value_that_was_always_there_or_was_chosen_outside_an_outage_is_no_leftover() 
     let (mut timeline, _) = poll_through(&[healthy(), dead_shard(), healthy()]);
     timeline.poll(&healthy(), 25);
     let half_done = timeline.poll(&set(healthy(), &SURVIVORS, COVERAGE, "no"), 1);
-    assert!(half_done.finding(DRIFT).summary.starts_with("1 setting differs"));
+    assert!(half_done.finding(DRIFT).summary().starts_with("1 setting differs"));
     let lines = commands(&half_done, DRIFT);
     assert!(!lines.is_empty());
     assert!(lines.iter().all(|line| !line.contains("coverage no")));
@@ -150,7 +150,10 @@ fn long_sync_delay_is_a_finding_in_the_first_poll() {
 
         assert_eq!(checked.firing(), ["config_risky"]);
         let finding = checked.finding("config_risky");
-        assert!(finding.summary.contains(&format!("repl-diskless-sync-delay is {seconds}")), "{finding:#?}");
+        assert!(
+            finding.summary().contains(&format!("repl-diskless-sync-delay is {seconds}")),
+            "{finding:#?}"
+        );
         assert_eq!(finding.situation, "syncs_held_back");
         assert!(!commands(&checked, "config_risky").is_empty());
     }

@@ -44,9 +44,9 @@ fn upgraded(cluster: Cluster, names: &[&str]) -> Cluster {
 }
 
 /// The summary of the finding, which must be the only one of any check.
-fn summary(checked: &CheckedPoll) -> &str {
+fn summary(checked: &CheckedPoll) -> String {
     assert_eq!(checked.firing(), [CODE]);
-    &checked.finding(CODE).summary
+    checked.finding(CODE).summary()
 }
 
 #[test]
@@ -57,7 +57,7 @@ fn new_shard_gets_the_functions_of_another_primary() {
     let checked = analyze(&cluster.join("new"));
     assert_eq!(checked.firing_of(&[CODE]), [CODE]);
     assert_eq!(
-        checked.finding(CODE).summary,
+        checked.finding(CODE).summary(),
         "Functions differ between primaries, on 10.0.0.7:6379. Found: 2 libraries with 3 functions on 3 nodes, no library on 10.0.0.7:6379."
     );
     let [copy] = &commands(&checked, CODE)[..] else { panic!("one command") };
@@ -260,7 +260,7 @@ fn only_the_handover_that_exposes_a_difference_has_it_as_a_risk() {
         let answer = StopSimulation::new(&result).stop(&[result.view.index_of(cluster.id(name)).unwrap()]);
         assert_eq!(answer.handovers.is_empty(), name == "r1");
         Vec::from_iter(
-            answer.risks.into_iter().filter(|risk| risk.code == CODE).map(|risk| risk.content.summary),
+            answer.risks.into_iter().filter(|risk| risk.code == CODE).map(|risk| risk.content.summary()),
         )
     };
 

@@ -53,12 +53,12 @@ fn validity_factor_of_zero_is_a_note_that_can_be_turned_off() {
     let [note] = checked.0.notes.as_slice() else { panic!("{:?}", checked.0.notes) };
     assert_eq!(note.code, "replica_age_unlimited");
     assert!(
-        note.content.summary.starts_with("cluster-replica-validity-factor is 0 on 6 nodes: "),
+        note.content.summary().starts_with("cluster-replica-validity-factor is 0 on 6 nodes: "),
         "{note:?}"
     );
 
     let one = poll(&Cluster::healthy(3, 1).setting("m1", VALIDITY_FACTOR, "0"), "[]", 2);
-    assert!(one.0.notes[0].content.summary.contains(" is 0 on 10.0.0.1:6379: "), "{:?}", one.0.notes);
+    assert!(one.0.notes[0].content.summary().contains(" is 0 on 10.0.0.1:6379: "), "{:?}", one.0.notes);
     assert_eq!(poll(&cluster, VALIDITY_FACTOR, 2).0.notes, []);
     assert_eq!(poll(&Cluster::healthy(3, 1), "[]", 2).0.notes, []);
 }
@@ -66,7 +66,7 @@ fn validity_factor_of_zero_is_a_note_that_can_be_turned_off() {
 #[test]
 fn ignored_setting_leaves_the_other_rules_on() {
     let cluster = with_settings(&[("cluster-node-timeout", "1000"), ("min-replicas-to-write", "1")]);
-    let summary = |ignored| poll(&cluster, ignored, 2).finding("config_risky").summary.clone();
+    let summary = |ignored| poll(&cluster, ignored, 2).finding("config_risky").summary().clone();
 
     assert!(summary("[]").starts_with("2 risky settings on "));
     assert!(

@@ -10,7 +10,7 @@ fn risky_settings_are_reported_with_a_better_value() {
     let fires = |cluster: Cluster, setting: &str| {
         let checked = poll_twice(&cluster, &cluster);
         let finding = checked.finding("config_risky");
-        assert!(finding.summary.contains(setting), "{}", finding.summary);
+        assert!(finding.summary().contains(setting), "{}", finding.summary());
         assert!(evidence(finding, "settings").contains("costs"), "{finding:?}");
     };
     let all = |setting: &'static str, value: &'static str| {
@@ -54,7 +54,7 @@ fn backlog_smaller_than_recent_writes_is_reported() {
     assert_eq!(last.firing_of(&SETUP_CHECKS), ["config_risky"]);
     let finding = last.finding("config_risky");
     assert!(
-        finding.summary.contains(
+        finding.summary().contains(
             "10.0.0.1:6379: repl-backlog-size. Risk: 1.0 MB hold less than 60 s of writes, 6.0 MB."
         )
     );
@@ -87,7 +87,7 @@ fn output_buffer_must_hold_the_writes_of_a_full_sync_of_this_dataset() {
     assert!(poll_written_shard(25_000_000, |cluster, _| cluster).is_clear("config_risky"));
 
     let large = poll_written_shard(2_000_000_000, |cluster, _| cluster);
-    let summary = &large.finding("config_risky").summary;
+    let summary = &large.finding("config_risky").summary();
     assert!(summary.contains("disconnected at 268.4 MB, but a full sync of about 40"), "{summary}");
 
     let commands = commands(&large, "config_risky").join("\n");
@@ -96,7 +96,7 @@ fn output_buffer_must_hold_the_writes_of_a_full_sync_of_this_dataset() {
     assert!(!commands.contains("repl-backlog-size"), "{commands}");
 
     let slow = poll_written_shard(25_000_000, |it, _| it.info("m1", "rdb_last_bgsave_time_sec", "30"));
-    assert!(slow.finding("config_risky").summary.contains("a full sync of about 30"));
+    assert!(slow.finding("config_risky").summary().contains("a full sync of about 30"));
 }
 
 #[test]
@@ -107,6 +107,6 @@ fn output_buffer_that_has_overflowed_is_reported_whatever_the_dataset_is() {
         cluster.info("m1", "client_output_buffer_limit_disconnections", &count)
     });
 
-    assert!(checked.finding("config_risky").summary.contains("client-output-buffer-limit"));
+    assert!(checked.finding("config_risky").summary().contains("client-output-buffer-limit"));
     assert_eq!(checked.finding("resync_loop").situation, "buffers_too_small");
 }

@@ -23,8 +23,8 @@ fn changed_default_is_no_drift_during_an_upgrade() {
     let drift = upgraded(healthy(), &["r1", "r2"]).setting("m3", "repl-timeout", "10");
     let checked = analyze(&drift);
     let finding = checked.finding("config_drift");
-    assert!(finding.summary.contains("repl-timeout"));
-    assert!(!finding.summary.contains("repl-backlog-size"));
+    assert!(finding.summary().contains("repl-timeout"));
+    assert!(!finding.summary().contains("repl-backlog-size"));
 
     let memory = upgraded(healthy(), &["r1"]).setting("r1", "maxmemory", "0");
     assert_eq!(analyze(&memory).findings("config_drift").len(), 1, "no version has another default");
@@ -42,7 +42,7 @@ fn write_quorum_without_a_spare_replica_is_risky() {
     };
 
     let strict = with(1, "1");
-    assert!(strict.finding("config_risky").summary.contains("min-replicas-to-write"));
+    assert!(strict.finding("config_risky").summary().contains("min-replicas-to-write"));
     let command = "redis-cli -h 10.0.0.1 -p 6379 CONFIG SET min-replicas-to-write 0".to_owned();
     assert!(commands(&strict, "config_risky").contains(&command));
 
@@ -74,6 +74,6 @@ fn upgrade_does_not_excuse_a_setting_whose_default_is_the_same() {
     for (setting, value) in differences {
         let checked = analyze(&upgraded.clone().setting("r1", setting, value));
 
-        assert!(checked.finding("config_drift").summary.contains(setting), "{setting}");
+        assert!(checked.finding("config_drift").summary().contains(setting), "{setting}");
     }
 }

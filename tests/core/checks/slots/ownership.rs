@@ -18,7 +18,7 @@ fn slots_uncovered() {
     assert_eq!(evidence(finding, "slots"), "100-199");
     assert_eq!(evidence(finding, "reason"), "unassigned");
     assert_eq!(
-        finding.summary,
+        finding.summary(),
         "100 slots uncovered (0.6 %). Slots 100-199: assigned to no node. 100 % of commands fail because of \
          cluster-require-full-coverage."
     );
@@ -145,7 +145,7 @@ fn epoch_collision() {
     let checked = assert_fires_only(&cluster, &["epoch_collision"]);
     let finding = checked.finding("epoch_collision");
     assert_eq!(
-        finding.summary,
+        finding.summary(),
         format!(
             "2 primaries share configuration epoch 3. They are {}, {}.",
             label(&cluster, "m1"),

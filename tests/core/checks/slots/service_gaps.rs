@@ -130,7 +130,7 @@ fn late_replies_page_only_if_the_server_shows_that_it_was_blocked() {
     for delay in [Delay::Sleeps, Delay::Computes] {
         let checked = poll_with_delays(delay, 3);
         assert_eq!(checked.firing(), ["slots_flapping", "node_stalled"], "{delay:?}");
-        assert!(checked.finding("slots_flapping").summary.ends_with("was blocked."));
+        assert!(checked.finding("slots_flapping").summary().ends_with("was blocked."));
         let seconds = checked.0.history.service.unserved.map(|time| (time / 5461.0).round());
         assert_eq!(seconds, [0.0, 6.0, 0.0, 0.0], "{delay:?}");
     }

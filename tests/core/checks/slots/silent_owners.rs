@@ -27,7 +27,7 @@ fn slots_of_a_primary_that_replies_to_nobody_are_uncovered_after_two_polls() {
     let busy = healthy.clone().busy("m1");
     let checked = poll_all(&[healthy.clone(), busy.clone(), busy]);
     let finding = checked.finding("slots_uncovered");
-    assert!(finding.summary.contains("runs a script"), "{}", finding.summary);
+    assert!(finding.summary().contains("runs a script"), "{}", finding.summary());
     assert_eq!(evidence(finding, "owners_with_a_script"), "10.0.0.1:6379");
 
     // Only the exporter has a problem: it cannot connect, it reaches hardly any node, or a replica receives writes.

@@ -35,7 +35,7 @@ fn replica_that_took_over_while_it_was_cut_off_is_reconnected() {
                 without_primary.seen_by_all("m1", FailureFlag::Fail).claims("r1", 0..=5460)
             });
 
-            let summary = &checked.finding(CHECK).summary;
+            let summary = &checked.finding(CHECK).summary();
             assert!(summary.starts_with(&format!("{host}:6379 is cut off from its peers")), "{summary}");
             let reconnect = format!("Open the cluster bus ports and the client ports between `{host}:6379`");
             checked.assert_steps(CHECK, &[&reconnect]);
@@ -53,7 +53,7 @@ fn former_primary_that_is_cut_off_is_saved_before_its_successor_returns() {
                 remove(cut_off, "r1").seen_by_all("r1", FailureFlag::Fail)
             });
 
-            let summary = &checked.finding(CHECK).summary;
+            let summary = &checked.finding(CHECK).summary();
             assert!(summary.starts_with("10.0.0.1:6379 is cut off from its peers"), "{summary}");
             assert!(summary.contains("which has replaced it, does not reply"), "{summary}");
             let steps = checked.shown_steps(CHECK);
@@ -94,9 +94,9 @@ fn only_the_claimant_that_loads_is_said_to_load() {
             cut_off.seen_by_all("m1", FailureFlag::Fail).loading("r1")
         });
 
-        let summary = &successor_is_cut_off.finding(CHECK).summary;
+        let summary = &successor_is_cut_off.finding(CHECK).summary();
         assert!(summary.starts_with("10.0.0.1:6379 is still loading its dataset"), "{summary}");
-        let summary = &former_primary_is_cut_off.finding(CHECK).summary;
+        let summary = &former_primary_is_cut_off.finding(CHECK).summary();
         assert!(summary.starts_with(&format!("{host}:6379 is still loading its dataset")), "{summary}");
     }
 }

@@ -57,7 +57,7 @@ fn owner_that_nobody_reaches_is_uncovered_and_its_replica_is_promoted() {
             assert_eq!(commands[0].contains("--without-election"), case == "clocks", "{commands:?}");
             assert!(is_replaceable(&checked), "{case}");
 
-            let summary = &checked.finding("slots_uncovered").summary;
+            let summary = &checked.finding("slots_uncovered").summary();
             assert_eq!(summary.contains("clock"), case == "clocks", "{summary}");
         }
     }
@@ -103,7 +103,7 @@ fn owner_stays_uncovered_when_the_clocks_pass_its_last_pong() {
 
 #[test]
 fn only_peers_that_get_replies_see_a_node_alive() {
-    let describe = |cluster| poll_once(&cluster).finding("node_unreachable").summary.clone();
+    let describe = |cluster| poll_once(&cluster).finding("node_unreachable").summary().clone();
     assert!(describe(healthy().hide("m1")).contains("5 peers see it alive"));
 
     for cluster in [
@@ -134,7 +134,7 @@ fn nothing_is_called_served_while_the_primaries_refuse_commands() {
     let refusing = on_all(replaced, |cluster, name| cluster.cluster_info(name, "cluster_state", "fail"));
     let checked = poll_all(&[healthy(), refusing.clone(), refusing]);
 
-    let summary = &checked.finding("node_failed").summary;
+    let summary = &checked.finding("node_failed").summary();
     assert!(summary.contains("has taken over"), "{summary}");
     assert!(!summary.contains("serve"), "{summary}");
 }

@@ -286,7 +286,7 @@ fn value_of_other_nodes_has_no_command_if_it_would_stop_writes() {
         let checked = analyze(&cluster);
 
         checked.assert_steps("config_drift", &["Leave "]);
-        assert!(checked.finding("config_drift").summary.contains(" would "));
+        assert!(checked.finding("config_drift").summary().contains(" would "));
     }
 }
 

@@ -29,7 +29,7 @@ fn successor_gets_its_slots_while_the_former_owner_is_away() {
             let checked = analyze(&unassign_after_failover(lose(healthy().server(server), "m1")));
 
             assert_eq!(commands(&checked, CHECK), [ASSIGN]);
-            assert!(checked.finding(CHECK).summary.contains("Do not bring back 10.0.0.1:6379 yet"));
+            assert!(checked.finding(CHECK).summary().contains("Do not bring back 10.0.0.1:6379 yet"));
         }
     }
 }

@@ -50,7 +50,7 @@ fn ordinary_failover_has_one_step_and_its_headline_tells_of_the_takeover() {
             let checked = watch(&[before.clone(), fail_over(down, 5001)]);
 
             checked.assert_steps("node_failed", &[step]);
-            let summary = &checked.finding("node_failed").summary;
+            let summary = &checked.finding("node_failed").summary();
             let takeover =
                 "Failed primary 10.0.0.1:6379: its replica 10.0.0.4:6379 has taken over. Clients are served.";
             assert!(summary.starts_with(takeover), "{summary}");
@@ -160,7 +160,7 @@ fn exporter_without_history_saves_the_node_and_json_does_not_restore_it() {
     silent.assert_steps("node_failed", &[HOLD, "Bring back", REJOIN, "Decide whether"]);
     assert!(silent.shown_commands("node_failed").concat().contains("repair restore keys-"));
     assert!(!commands(&silent, "node_failed").concat().contains("repair restore"));
-    assert!(silent.finding("node_failed").summary.contains("has taken over"));
+    assert!(silent.finding("node_failed").summary().contains("has taken over"));
 
     let stopped = analyze(&fail_over(failed(healthy(), "m1"), 5001));
     stopped.assert_steps("node_failed", &["Copy the data directory", "Start", "Decide whether"]);
@@ -198,7 +198,7 @@ fn dead_node_that_was_forgotten_on_some_nodes_only_is_forgotten_on_all() {
 
     let checked = timeline.poll(&dead, 2);
 
-    assert!(checked.finding("node_failed").summary.contains("was forgotten on only some nodes"));
+    assert!(checked.finding("node_failed").summary().contains("was forgotten on only some nodes"));
     checked.assert_steps("node_failed", &["Forget"]);
 }
 

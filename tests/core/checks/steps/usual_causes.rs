@@ -31,7 +31,7 @@ fn writes_that_are_refused_after_a_failed_save_may_be_a_refused_fork() {
     let checked = timeline.poll(&failing.info("m1", "errorstat_MISCONF", "count=50"), 1);
 
     assert_begins_with_the_fork(&checked, "commands_refused");
-    assert!(checked.finding("commands_refused").details().contains("It refuses writes"));
+    assert!(checked.finding("commands_refused").details.contains("It refuses writes"));
 }
 
 #[test]
@@ -67,7 +67,7 @@ fn lost_shard_turns_full_coverage_off_whether_or_not_reads_are_allowed() {
 
         let steps = checked.shown_steps("slots_uncovered");
         assert!(steps[0].starts_with("Set `cluster-require-full-coverage` to `no`"), "{steps:#?}");
-        let details = checked.finding("slots_uncovered").details();
+        let details = &checked.finding("slots_uncovered").details;
         assert_eq!(details.contains("Other shards refuse writes"), allows_reads == "yes", "{details}");
     }
 }

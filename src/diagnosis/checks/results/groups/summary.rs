@@ -57,7 +57,7 @@ pub(super) fn describe_group<'a>(
     }
 
     if carrier.is(&NODE_UNREACHABLE) && !is_flagged {
-        sentences.push(own.summary.trim_end_matches('.').to_owned());
+        sentences.push(own.summary().trim_end_matches('.').to_owned());
     } else {
         sentences.push(if carrier.steps.restores_votes {
             describe_votes(view)

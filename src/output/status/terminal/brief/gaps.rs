@@ -59,7 +59,7 @@ pub(super) fn add_notes(screen: &mut Screen<'_>, result: &PollResult) {
     screen.begin_block();
     screen.omitted.has_evidence = true;
     for note in &result.notes {
-        screen.add_note(&format!("Note: {}.", note.content.summary.trim_end_matches('.')));
+        screen.add_note(&format!("Note: {}.", note.content.summary().trim_end_matches('.')));
 
         let is_for_cluster = note.content.subject.nodes.is_empty();
         let limit = if is_for_cluster { MAX_CLUSTER_NOTE_COMMANDS } else { 1 };
