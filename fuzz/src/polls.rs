@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use rce_analysis::history::History;
 use rce_analysis::poll_result::{self, AnalysisSettings, PollResult};
-use rce_cluster::commands::{CommandId, CommandReply, Frequency, Replies};
+use rce_cluster::commands::{CommandId, CommandReply, Replies};
 use rce_cluster::model::address::{Address, Target};
 use rce_cluster::model::errors::{CommandError, QueryError};
 use rce_cluster::model::node_snapshot::{CertificateExpiry, KeyCount};
@@ -93,9 +93,7 @@ pub fn node<'a>(address: &str, replies: impl Iterator<Item = (&'a str, &'a Reply
     }
 
     let target = Target::Tcp(address.parse().unwrap_or_else(|_| Address::new(address, 0)));
-    let asked = CommandId::ALL
-        .into_iter()
-        .filter(|command_id| command_id.definition().frequency != Frequency::OnDemand);
+    let asked = CommandId::ALL.into_iter().filter(|command_id| !command_id.definition().is_on_demand());
     let answers = asked.filter_map(|command_id| {
         let reply = Arc::new((*map.get(command_id.definition().name)?).clone());
         Some(CommandReply { command: command_id, sent_at: START, duration: TOOK, reply })

@@ -11,7 +11,7 @@ use crate::alerts::{Alert, FormerAlert, NodeFinding, OpenProblem};
 use crate::history::History;
 use crate::incidents::{Incident, PollFacts};
 use crate::signals::{ClusterSignals, SignalSeries, SignalSources};
-use rce_cluster::commands::{CommandId, Replies};
+use rce_cluster::commands::Replies;
 use rce_cluster::model::address::AddressTranslator;
 use rce_cluster::model::check_limits::{Expect, Limits};
 use rce_cluster::model::client_failures::ClientFailures;
@@ -174,8 +174,8 @@ impl PollResult {
     }
 }
 
-/// Parses the replies of all nodes. The commands of [`CommandId::KEPT_PARSED`] are not sent in every poll. If a node was not sent them,
-/// their results are taken from the `previous` view.
+/// Parses the replies of all nodes. If a node was not sent a command that is kept in parsed form, the result of that command
+/// is taken from the `previous` view.
 pub fn parse_all_nodes(
     nodes: &[Replies],
     cache: &mut ParseCache,
@@ -185,9 +185,8 @@ pub fn parse_all_nodes(
     let mut snapshots = Vec::with_capacity(nodes.len());
 
     for replies in nodes {
-        let is_complete = replies.error.is_some()
-            || CommandId::KEPT_PARSED.iter().all(|command| replies.reply_to(*command).is_some());
-        let previous = if is_complete { None } else { previous.get(&replies.target).copied() };
+        let previous =
+            if replies.needs_previous_results() { previous.get(&replies.target).copied() } else { None };
         snapshots.push(Arc::new(parse::parse_replies_with_previous(replies, cache, previous)));
     }
     snapshots

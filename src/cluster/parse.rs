@@ -33,7 +33,8 @@ pub use stream_groups::{parse_pending_age, parse_stream_groups};
 
 use std::sync::Arc;
 
-use crate::commands::{CommandId, CommandReply, Need, Replies};
+use crate::commands::reuse::{reuse_node_table, reuse_result};
+use crate::commands::{COMMANDS, CommandId, CommandReply, Need, Replies};
 use crate::model::cluster_nodes::{ClusterNodes, DoubtfulLink};
 use crate::model::errors::{
     ClassifiedError, CommandError, CommandResult, MAX_TABLE_ROWS, ParseError, QueryError, released_texts,
@@ -53,8 +54,8 @@ pub fn parse_replies(replies: &Replies, cache: &mut ParseCache) -> NodeSnapshot 
     parse_replies_with_previous(replies, cache, None)
 }
 
-/// Like [`parse_replies`], with the snapshot of the node in the previous poll. Results of [`CommandId::KEPT_PARSED`]
-/// are taken from it if these commands were not sent this time.
+/// Like [`parse_replies`], with the snapshot of the node in the previous poll. If a command that is kept in parsed form
+/// was not sent this time, its result is taken from that snapshot.
 pub fn parse_replies_with_previous(
     replies: &Replies,
     cache: &mut ParseCache,
@@ -129,7 +130,7 @@ pub fn parse_replies_with_previous(
         is_table_outdated: false,
         shared_pongs: None,
         executed_commands: parser.list_executed_commands(),
-        denied_commands: list_denied_commands(replies),
+        denied_commands: replies.command_replies.iter().filter_map(find_denial).collect(),
         info,
     };
 
@@ -143,7 +144,7 @@ pub fn parse_replies_with_previous(
     snapshot
 }
 
-/// Completes the snapshot `first` with the replies to [`CommandId::GROWING_REPLIES`]. In a large cluster, these commands are sent
+/// Completes the snapshot `first` with the replies to CLUSTER NODES and CLUSTER LINKS. In a large cluster, these commands are sent
 /// separately, later in the same poll.
 pub fn add_growing_replies(first: &NodeSnapshot, replies: &Replies, cache: &mut ParseCache) -> NodeSnapshot {
     let mut parser = Parser { replies, malformed: Vec::new() };
@@ -154,18 +155,15 @@ pub fn add_growing_replies(first: &NodeSnapshot, replies: &Replies, cache: &mut 
         bus_links: parser.parse(CommandId::ClusterLinks, cluster_links::parse_bus_links),
         ..first.clone()
     };
-    let are_reused = [reuse_table(&mut snapshot, first), reuse(&mut snapshot.bus_links, &first.bus_links)];
 
-    let executed = parser.list_executed_commands();
-    let denied = list_denied_commands(replies);
-    for (command, _) in
-        CommandId::GROWING_REPLIES.into_iter().zip(are_reused).filter(|(_, is_reused)| !is_reused)
-    {
-        let name = command.definition().name;
-        snapshot.executed_commands.retain(|it| it.command != name);
-        snapshot.executed_commands.extend(executed.iter().filter(|it| it.command == name).cloned());
-        snapshot.denied_commands.retain(|it| it.command != name);
-        snapshot.denied_commands.extend(denied.iter().filter(|it| it.command == name).cloned());
+    let is_table_reused = reuse_node_table(&mut snapshot, first);
+    if !is_table_reused {
+        parser.replace_execution(&mut snapshot, CommandId::ClusterNodes);
+    }
+
+    let are_links_reused = reuse_result(&mut snapshot.bus_links, &first.bus_links);
+    if !are_links_reused {
+        parser.replace_execution(&mut snapshot, CommandId::ClusterLinks);
     }
 
     let error = find_query_error(replies, &snapshot, Some(first));
@@ -231,58 +229,16 @@ fn parse_command_stats(
 
 /// Takes the results of commands that were not sent in this poll from the `previous` snapshot.
 fn add_previous_results(snapshot: &mut NodeSnapshot, previous: &NodeSnapshot) {
-    let table = reuse_table(snapshot, previous);
-    let links = are_links_valid(previous, snapshot) && reuse(&mut snapshot.bus_links, &previous.bus_links);
-
-    let settings = reuse(&mut snapshot.settings, &previous.settings);
-    if settings {
-        snapshot.setting_index.clone_from(&previous.setting_index);
-    }
-
-    let stats = reuse(&mut snapshot.command_stats, &previous.command_stats);
-    if stats {
-        snapshot.command_stats_at = previous.command_stats_at;
-        snapshot.command_counts.clone_from(&previous.command_counts);
-    }
-
-    let users = reuse(&mut snapshot.user_names, &previous.user_names);
-    let reused = [table, links, settings, stats, users];
-    for (command, is_reused) in CommandId::KEPT_PARSED.into_iter().zip(reused) {
+    for command in &COMMANDS {
+        let Some(reuse_parsed) = command.reuse_parsed else { continue };
+        let is_reused = reuse_parsed(snapshot, previous);
         if is_reused {
-            let name = command.definition().name;
-            let executed = previous.executed_commands.iter();
-            let denied = previous.denied_commands.iter();
-            snapshot.executed_commands.extend(executed.filter(|it| it.command == name).cloned());
-            snapshot.denied_commands.extend(denied.filter(|it| it.command == name).cloned());
+            let executed = previous.executed_commands.iter().filter(|it| it.command == command.name);
+            let denied = previous.denied_commands.iter().filter(|it| it.command == command.name);
+            snapshot.executed_commands.extend(executed.cloned());
+            snapshot.denied_commands.extend(denied.cloned());
         }
     }
-}
-
-/// Whether the previous result of CLUSTER LINKS can be reused, which requires that the server was not restarted. A failed query is
-/// reused only if a permission was missing, because other failures concern just the previous poll.
-fn are_links_valid(previous: &NodeSnapshot, now: &NodeSnapshot) -> bool {
-    match &previous.bus_links {
-        Err(CommandError::Failed(error)) if !matches!(error, QueryError::Denied(_)) => false,
-        _ => previous.run_id() == now.run_id(),
-    }
-}
-
-/// Replaces the result of a command that was not sent by the previous one. Returns whether it did.
-fn reuse<T: Clone>(result: &mut CommandResult<T>, previous: &CommandResult<T>) -> bool {
-    let is_missing = matches!(result, Err(CommandError::NotQueried));
-    if is_missing {
-        result.clone_from(previous);
-    }
-    is_missing
-}
-
-fn reuse_table(snapshot: &mut NodeSnapshot, previous: &NodeSnapshot) -> bool {
-    let is_reused = reuse(&mut snapshot.cluster_nodes, &previous.cluster_nodes);
-    snapshot.shared_pongs = if is_reused { previous.shared_pongs.clone() } else { None };
-    if is_reused {
-        snapshot.doubtful_links.clone_from(&previous.doubtful_links);
-    }
-    is_reused
 }
 
 /// Finds the replies of one node, and remembers those that could not be parsed.
@@ -315,17 +271,31 @@ impl Parser<'_> {
     fn list_executed_commands(&self) -> Vec<CommandExecution> {
         let replies = &self.replies.command_replies;
         // The list has room for the commands that are later taken from the previous poll.
-        let mut executions = Vec::with_capacity(replies.len() + CommandId::KEPT_PARSED.len());
-        for reply in replies {
-            let failed =
-                matches!(*reply.reply, Reply::Error { .. }) || self.malformed.contains(&reply.command);
-            executions.push(CommandExecution {
-                command: reply.command.definition().name,
-                succeeded: (!is_unsupported(reply)).then_some(!failed),
-                duration: reply.duration,
-            });
-        }
+        let reusable = COMMANDS.iter().filter(|command| command.is_kept_parsed()).count();
+        let mut executions = Vec::with_capacity(replies.len() + reusable);
+        executions.extend(replies.iter().map(|reply| self.describe_execution(reply)));
         executions
+    }
+
+    fn describe_execution(&self, reply: &CommandReply) -> CommandExecution {
+        let failed = matches!(*reply.reply, Reply::Error { .. }) || self.malformed.contains(&reply.command);
+        CommandExecution {
+            command: reply.command.definition().name,
+            succeeded: (!is_unsupported(reply)).then_some(!failed),
+            duration: reply.duration,
+        }
+    }
+
+    /// Replaces the entries of one command in the executed and the denied commands of `snapshot` by those for these replies.
+    fn replace_execution(&self, snapshot: &mut NodeSnapshot, command: CommandId) {
+        let name = command.definition().name;
+        snapshot.executed_commands.retain(|it| it.command != name);
+        snapshot.denied_commands.retain(|it| it.command != name);
+
+        for reply in self.replies.command_replies.iter().filter(|reply| reply.command == command) {
+            snapshot.executed_commands.push(self.describe_execution(reply));
+            snapshot.denied_commands.extend(find_denial(reply));
+        }
     }
 }
 
@@ -385,12 +355,11 @@ fn find_query_error(
     Some(server_kind::explain_error(error, snapshot))
 }
 
-fn list_denied_commands(replies: &Replies) -> Vec<DeniedCommand> {
-    let denied = replies.command_replies.iter().filter_map(|denied| match &*denied.reply {
-        Reply::Error { code, text } if code == "NOPERM" && !is_unsupported(denied) => {
-            Some(DeniedCommand { command: denied.command.definition().name, text: format!("{code} {text}") })
+fn find_denial(reply: &CommandReply) -> Option<DeniedCommand> {
+    match &*reply.reply {
+        Reply::Error { code, text } if code == "NOPERM" && !is_unsupported(reply) => {
+            Some(DeniedCommand { command: reply.command.definition().name, text: format!("{code} {text}") })
         }
         _ => None,
-    });
-    denied.collect()
+    }
 }

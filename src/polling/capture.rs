@@ -18,9 +18,7 @@ use std::{fs, io};
 use crate::bounded_read::{self, MIB};
 pub use anonymise::Anonymiser;
 use meta::{ClientError, CommandTimes, Meta, time_from_millis};
-use rce_cluster::commands::{
-    CommandId, CommandReply, Frequency, Need, QUERIED_SETTINGS, Replies, ReplyFormat,
-};
+use rce_cluster::commands::{CommandId, CommandReply, Need, QUERIED_SETTINGS, Replies, ReplyFormat};
 use rce_cluster::model::reply::Reply;
 use rce_cluster::model::slots::SLOT_COUNT;
 use rce_cluster::model::text_encoding::convert_to_utf8;
@@ -99,7 +97,7 @@ fn read_node(dir: &Path) -> Result<Replies, CaptureError> {
     let mut replies = Replies::new(target, find_query_time(&meta));
 
     for command in CommandId::ALL {
-        if command.definition().frequency != Frequency::OnDemand {
+        if !command.definition().is_on_demand() {
             replies.command_replies.extend(read_command(dir, command, &meta)?);
         }
     }
@@ -130,14 +128,9 @@ fn find_duration(meta: &Meta, queried_at: MonotonicTime) -> Duration {
 
 /// File names that the reply to a command can have, the preferred one first.
 fn possible_file_stems(command: CommandId) -> Vec<String> {
-    let mut stems = vec![command.definition().file_stem()];
-    match command {
-        CommandId::Info => stems.push("INFO_everything".to_owned()),
-        CommandId::MigrationStatus => stems.push("CLUSTER_MIGRATION_STATUS_ALL".to_owned()),
-        CommandId::ConfigGet => stems.push("CONFIG_GET_all".to_owned()),
-        CommandId::SlotStats => stems.push("CLUSTER_SLOT-STATS_key-count".to_owned()),
-        _ => {}
-    }
+    let row = command.definition();
+    let mut stems = vec![row.file_stem()];
+    stems.extend(row.other_file_stem.map(str::to_owned));
     stems
 }
 

@@ -48,6 +48,7 @@ pub(crate) use credentials::{decode_secret, find_secret_mistake, trim_line};
 pub use errors::ConfigErrors;
 pub use paths::describe_path;
 pub use pipes::is_stream;
+use rce_cluster::commands::OptIns;
 use rce_cluster::model::address::{Address, Target};
 use rce_cluster::model::check_limits::{Expect, Limits};
 use rce_cluster::model::cluster_labels::ClusterLabels;
@@ -184,10 +185,8 @@ pub struct Cluster {
     pub checks: BTreeMap<String, CheckSettings>,
     /// Export the series by command, from INFO commandstats.
     pub command_stats: bool,
-    /// Also query INFO latencystats.
-    pub latency_stats: bool,
-    /// Also query HOTKEYS GET. The names of keys are shown on the pages, in JSON and in the report of `check`.
-    pub hot_keys: bool,
+    /// The keys that turn on commands, such as `latency_stats`.
+    pub opt_ins: OptIns,
     /// Test whether the nodes accept new connections. Some services limit new connections, or charge for them.
     pub connection_probes: bool,
     /// Send PINGs between the polls, to measure stalls.
@@ -201,6 +200,31 @@ pub struct Cluster {
 }
 
 impl Cluster {
+    /// Creates a cluster without seeds, in which all other keys have their defaults. Tests begin with it, and set the fields that they need.
+    pub fn with_defaults(name: &str) -> Self {
+        Self {
+            name: Arc::from(name),
+            seeds: Vec::new(),
+            credentials: Credentials::default(),
+            tls: None,
+            address_map: BTreeMap::new(),
+            prefer_hostnames: false,
+            service: ServiceSettings::default(),
+            labels: ClusterLabels::default(),
+            operator: Arc::default(),
+            expect: Expect::default(),
+            limits: Limits::default(),
+            checks: BTreeMap::new(),
+            command_stats: false,
+            opt_ins: OptIns::default(),
+            connection_probes: true,
+            stall_pings: true,
+            name_lookups: true,
+            watched_keys: Vec::new(),
+            watched_schedules: Vec::new(),
+        }
+    }
+
     /// Whether one of these addresses is a seed of the cluster.
     pub fn has_any_seed(&self, addresses: &[Target]) -> bool {
         self.seeds.iter().any(|seed| addresses.contains(seed))

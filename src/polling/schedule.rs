@@ -18,7 +18,7 @@ use cluster_links::LastQuery;
 use command_stats::CommandStatsSchedule;
 pub(crate) use node_tables::TableChanges;
 use node_tables::{TableDue, is_large_cluster};
-use rce_cluster::commands::{CommandId, Frequency, Need};
+use rce_cluster::commands::{CommandId, Frequency, Need, ReplySize};
 use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::errors::QueryError;
@@ -38,7 +38,7 @@ const SAMPLES_PER_SLOW_POLL: u32 = 3;
 /// The part of the schedule that concerns one query of one node.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct QueryOptions<'a> {
-    /// Also send the slow and the opt-in commands.
+    /// Also send the slow commands.
     pub slow: bool,
     /// Also send CLUSTER NODES. If not, both commands with large replies are left to a request of their own.
     pub tables: bool,
@@ -56,7 +56,7 @@ impl QueryOptions<'_> {
     /// Whether a command is sent now. `last` is the node's last reply to it on this connection.
     pub fn is_due(&self, id: CommandId, last: Option<&Reply>, cluster: &Cluster) -> bool {
         let row = id.definition();
-        if !self.tables && CommandId::GROWING_REPLIES.contains(&id) {
+        if !self.tables && row.reply_size == ReplySize::GrowsWithCluster {
             return false;
         }
         if row.need == Need::Required {
@@ -65,13 +65,15 @@ impl QueryOptions<'_> {
         if self.unsupported.contains(&id) {
             return false;
         }
+        if row.enabled_by.is_some_and(|is_enabled| !is_enabled(&cluster.opt_ins)) {
+            return false;
+        }
 
         let is_scheduled = match row.frequency {
             Frequency::EveryPoll => true,
             Frequency::SlowInterval => self.slow || (self.settings && id == CommandId::ConfigGet),
-            Frequency::OptIn if is_enabled(id, cluster) => self.slow,
             Frequency::RoundRobin if self.links => true,
-            Frequency::OptIn | Frequency::RoundRobin | Frequency::OnDemand => return false,
+            Frequency::RoundRobin | Frequency::OnDemand { .. } => return false,
         };
 
         let is_due = match last {
@@ -86,15 +88,6 @@ impl QueryOptions<'_> {
             Some(_) => is_scheduled,
         };
         is_due && (id != CommandId::AclUsers || compares_users(cluster))
-    }
-}
-
-/// Whether the configuration enables an opt-in command.
-fn is_enabled(id: CommandId, cluster: &Cluster) -> bool {
-    match id {
-        CommandId::LatencyStats => cluster.latency_stats,
-        CommandId::HotKeys => cluster.hot_keys,
-        _ => false,
     }
 }
 
@@ -302,7 +295,7 @@ impl Schedule {
     /// The commands of the separate request to a node of a large cluster: CLUSTER NODES, and CLUSTER LINKS if that is due.
     pub(crate) fn large_commands(&self, target: &Target) -> &'static [CommandId] {
         if self.nodes.get(target).is_some_and(|node| node.links) {
-            &CommandId::GROWING_REPLIES
+            &[CommandId::ClusterNodes, CommandId::ClusterLinks]
         } else {
             &[CommandId::ClusterNodes]
         }

@@ -1,15 +1,11 @@
 //! A client of one fake node, used as a poll would use it.
 
-use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
 use rce_cluster::commands::Replies;
 use rce_cluster::model::address::Target;
-use rce_cluster::model::check_limits::{Expect, Limits};
-use rce_cluster::model::cluster_labels::ClusterLabels;
-use rce_cluster::model::service::ServiceSettings;
 use rce_polling::config::{Cluster, Credentials, Secret};
 use rce_polling::dns::Resolver;
 use rce_polling::query::{Connector, NodeClient};
@@ -19,28 +15,7 @@ use rce_polling::schedule::QueryOptions;
 pub const TIMEOUT: Duration = Duration::from_millis(400);
 
 pub fn cluster() -> Cluster {
-    Cluster {
-        name: Arc::from("test"),
-        seeds: Vec::new(),
-        credentials: Credentials::default(),
-        tls: None,
-        address_map: BTreeMap::new(),
-        prefer_hostnames: false,
-        service: ServiceSettings::default(),
-        labels: ClusterLabels::default(),
-        operator: Arc::default(),
-        expect: Expect::default(),
-        limits: Limits::default(),
-        checks: BTreeMap::new(),
-        command_stats: false,
-        latency_stats: false,
-        hot_keys: false,
-        connection_probes: true,
-        stall_pings: true,
-        name_lookups: true,
-        watched_keys: Vec::new(),
-        watched_schedules: Vec::new(),
-    }
+    Cluster::with_defaults("test")
 }
 
 /// A cluster whose password is in this file.

@@ -88,6 +88,12 @@ impl Replies {
         })
     }
 
+    /// Whether a command that is kept in parsed form has no reply, so that its result must come from the previous poll.
+    pub fn needs_previous_results(&self) -> bool {
+        let mut kept_parsed = CommandId::ALL.into_iter().filter(|id| id.definition().is_kept_parsed());
+        self.error.is_none() && kept_parsed.any(|id| self.reply_to(id).is_none())
+    }
+
     /// The reply to a command.
     pub fn reply_to(&self, command: CommandId) -> Option<&CommandReply> {
         self.command_replies.iter().find(|reply| reply.command == command)

@@ -12,7 +12,7 @@ use std::sync::Arc;
 use itertools::Itertools;
 
 use super::meta::ClientError;
-use rce_cluster::commands::{CommandId, Replies};
+use rce_cluster::commands::{CommandId, Replies, ReplyFormat};
 use rce_cluster::model::address::{Address, Target};
 use rce_cluster::model::errors::{QueryError, find_denied_user, released_texts};
 use rce_cluster::model::info::sub_value;
@@ -85,7 +85,7 @@ impl Anonymiser {
             }
 
             // Names of keys are private, and the checks do not need them.
-            node.command_replies.retain(|reply| reply.command != CommandId::HotKeys);
+            node.command_replies.retain(|reply| !reply.command.definition().has_key_names);
             for found in &mut node.command_replies {
                 self.anonymise_reply(found.command, Arc::make_mut(&mut found.reply));
             }
@@ -111,11 +111,13 @@ impl Anonymiser {
     }
 
     fn anonymise_text(&mut self, command: CommandId, text: &str) -> String {
+        let format = command.definition().reply_format;
+        if matches!(format, ReplyFormat::InfoSections | ReplyFormat::ClusterInfo) {
+            return self.anonymise_fields(text);
+        }
+
         match command {
             CommandId::ClusterNodes => self.anonymise_table(text),
-            CommandId::Info | CommandId::ClusterInfo | CommandId::CommandStats | CommandId::LatencyStats => {
-                self.anonymise_fields(text)
-            }
             CommandId::ClusterLinks => self.substitutes.replace_id(text).to_owned(),
             CommandId::AclUsers => self.substitutes.replace_user(text),
             _ => self.substitutes.replace_in_text(text),

@@ -156,7 +156,7 @@ fn reads_what_it_has_written() {
         error_cause: None,
         command_replies: CommandId::ALL
             .into_iter()
-            .filter(|command| command.definition().frequency != Frequency::OnDemand)
+            .filter(|command| !command.definition().is_on_demand())
             .map(|command| CommandReply {
                 command,
                 sent_at: queried_at.plus(Duration::from_micros(command as u64)),

@@ -202,43 +202,18 @@ fn tcp_target(address: SocketAddr) -> Target {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeMap;
     use std::fs;
 
     use tempfile::TempDir;
 
     use super::*;
-    use crate::config::Credentials;
-    use rce_cluster::model::check_limits::{Expect, Limits};
-    use rce_cluster::model::cluster_labels::ClusterLabels;
-    use rce_cluster::model::service::ServiceSettings;
     use rce_cluster::model::time::MonotonicTime;
 
     const HANGS: Duration = Duration::from_secs(60);
 
     fn cluster(seeds: &[&str]) -> Cluster {
-        Cluster {
-            name: "test".into(),
-            seeds: seeds.iter().map(|seed| Target::Tcp(seed.parse().expect("an address"))).collect(),
-            credentials: Credentials::default(),
-            tls: None,
-            address_map: BTreeMap::new(),
-            prefer_hostnames: false,
-            service: ServiceSettings::default(),
-            labels: ClusterLabels::default(),
-            operator: Arc::default(),
-            expect: Expect::default(),
-            limits: Limits::default(),
-            checks: BTreeMap::new(),
-            command_stats: false,
-            latency_stats: false,
-            hot_keys: false,
-            connection_probes: true,
-            stall_pings: true,
-            name_lookups: true,
-            watched_keys: Vec::new(),
-            watched_schedules: Vec::new(),
-        }
+        let seeds = seeds.iter().map(|seed| Target::Tcp(seed.parse().expect("an address"))).collect();
+        Cluster { seeds, ..Cluster::with_defaults("test") }
     }
 
     /// Every seed as `seed: targets`, with a question mark if the last attempt to resolve it failed.

@@ -13,7 +13,7 @@ use super::request::{Request, Timing};
 use crate::config::Cluster;
 use crate::schedule::QueryOptions;
 use crate::system_clock;
-use rce_cluster::commands::CommandId;
+use rce_cluster::commands::{CommandId, ReplySize};
 use rce_cluster::model::errors::{ClassifiedError, QueryError};
 use rce_cluster::model::node_snapshot::CertificateExpiry;
 use rce_cluster::model::reply::Reply;
@@ -25,15 +25,6 @@ const CERTIFICATE_CHECK: Duration = Duration::from_secs(3600);
 
 /// Memory that the replies to one request for watched keys may need, in bytes. It holds a thousand consumer groups with long names.
 const KEY_MEMORY_LIMIT: usize = 2 << 20;
-
-/// The optional commands whose replies grow with what users create, or with the cluster.
-const UNBOUNDED_REPLIES: [CommandId; 5] = [
-    CommandId::SlotMigrations,
-    CommandId::MigrationStatus,
-    CommandId::ClusterLinks,
-    CommandId::HotKeys,
-    CommandId::AclUsers,
-];
 
 /// An open connection to a node. It is only read while a reply is expected. So bytes that a node sends without a request stay in the
 /// socket, and use none of the exporter's memory.
@@ -209,7 +200,7 @@ impl Connection {
     }
 
     fn is_skipped(&self, id: CommandId) -> bool {
-        self.skips_unbounded_replies && UNBOUNDED_REPLIES.contains(&id)
+        self.skips_unbounded_replies && id.definition().is_skipped_after_long_replies()
     }
 
     fn add_due(&mut self, request: &mut Request, options: QueryOptions<'_>, cluster: &Cluster) {
@@ -218,8 +209,10 @@ impl Connection {
         }
         if !options.tables {
             // The replies that grow with the cluster are queried by separate requests.
-            for id in CommandId::GROWING_REPLIES {
-                if !self.last_replies.is_denied(id) {
+            for id in CommandId::ALL {
+                if id.definition().reply_size == ReplySize::GrowsWithCluster
+                    && !self.last_replies.is_denied(id)
+                {
                     self.last_replies.remove(id);
                 }
             }

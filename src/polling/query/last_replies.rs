@@ -89,9 +89,9 @@ fn is_denial(reply: &Reply) -> bool {
 /// Whether a reply is kept for later polls. Errors are kept, and so are the replies to commands that not every poll sends, unless their
 /// parsed form is kept. With thousands of nodes, the other replies would take many megabytes.
 fn is_kept(reply: &CommandReply) -> bool {
-    let is_slow = reply.command.definition().frequency != Frequency::EveryPoll
-        && !CommandId::KEPT_PARSED.contains(&reply.command);
-    is_slow || matches!(*reply.reply, Reply::Error { .. })
+    let row = reply.command.definition();
+    let is_needed_later = row.frequency != Frequency::EveryPoll && !row.is_kept_parsed();
+    is_needed_later || matches!(*reply.reply, Reply::Error { .. })
 }
 
 #[cfg(test)]

@@ -384,14 +384,17 @@ impl NodeClient {
     }
 }
 
-/// Makes up error replies for CLUSTER LINKS and ACL USERS while these commands are left out for their long replies. Otherwise their last
+/// Makes up error replies for the commands that are left out for their long replies, and are kept in parsed form. Otherwise their last
 /// results would count as current.
-fn list_skipped_replies(timing: Timing) -> [CommandReply; 2] {
+fn list_skipped_replies(timing: Timing) -> impl Iterator<Item = CommandReply> {
     let error = Reply::Error {
         code: "ERR".to_owned(),
         text: "not sent, because the replies were too long".to_owned(),
     };
-    [CommandId::ClusterLinks, CommandId::AclUsers].map(|id| timing.command_reply(id, error.clone()))
+    let skipped = CommandId::ALL.into_iter().filter(|id| id.definition().is_skipped_after_long_replies());
+    skipped
+        .filter(|id| id.definition().is_kept_parsed())
+        .map(move |id| timing.command_reply(id, error.clone()))
 }
 
 /// Whether the replies were too long for the exporter, or for the output buffer of the server.

@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use std::sync::Arc;
 use std::time::Duration;
 
-use rce_cluster::commands::{CommandId, CommandReply, Frequency, Replies};
+use rce_cluster::commands::{CommandId, CommandReply, Replies};
 use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_nodes::{FailureFlag, SlotDirection};
 use rce_cluster::model::errors::CommandError;
@@ -95,7 +95,7 @@ impl Cluster {
         }
 
         let asked = CommandId::ALL.into_iter().filter(|command_id| {
-            command_id.definition().frequency != Frequency::OptIn
+            !command_id.definition().is_opt_in()
                 && ![CommandId::ClientList, CommandId::SlowlogGet].contains(command_id)
         });
         let answer = |command_id| CommandReply {

@@ -122,8 +122,8 @@ fn describe_cluster(cluster: &Cluster) -> Json {
         "limits": cluster.limits,
         "checks": checks.collect::<BTreeMap<_, _>>(),
         "command_stats": cluster.command_stats,
-        "latency_stats": cluster.latency_stats,
-        "hot_keys": cluster.hot_keys,
+        "latency_stats": cluster.opt_ins.latency_stats,
+        "hot_keys": cluster.opt_ins.hot_keys,
     })
 }
 

@@ -43,15 +43,19 @@ fn has_command(server: &str, command: CommandId) -> bool {
         CommandId::ShardId => !["redis-6.2.16", "redis-7.0.15"].contains(&server),
         CommandId::SlotMigrations => server == "valkey-9.1.2",
         CommandId::MigrationStatus => server == "redis-8.6.3",
-        // Not recorded: polls do not send them regularly.
-        CommandId::SlotStats
-        | CommandId::HotKeys
-        | CommandId::CountKeysInSlot
-        | CommandId::DbSize
-        | CommandId::ClientList
-        | CommandId::SlowlogGet
-        | CommandId::AclUsers => false,
-        _ => true,
+        CommandId::Ping
+        | CommandId::Info
+        | CommandId::ClusterInfo
+        | CommandId::ClusterNodes
+        | CommandId::ConfigGet
+        | CommandId::LastSave
+        | CommandId::Time
+        | CommandId::SlowlogLen
+        | CommandId::LatencyLatest
+        | CommandId::CommandStats
+        | CommandId::LatencyStats => true,
+        // The replies to the other commands were not recorded.
+        _ => false,
     }
 }
 

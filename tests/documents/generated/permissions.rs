@@ -81,16 +81,10 @@ fn row(command: &Command) -> [String; 7] {
     let need = if command.need == Need::Required { "required" } else { "optional" };
     let sent = match command.frequency {
         Frequency::EveryPoll => "every poll",
+        Frequency::SlowInterval if command.is_opt_in() => "each `poll.slow_interval`, if turned on",
         Frequency::SlowInterval => "each `poll.slow_interval`",
         Frequency::RoundRobin => "each `poll.slow_interval`; with more than 8 nodes, some nodes in each poll",
-        Frequency::OptIn => "each `poll.slow_interval`, if turned on",
-        Frequency::OnDemand if command.name == "client_list" => {
-            "only to name clients: those that still use an old primary, and those that wait for paused writes"
-        }
-        Frequency::OnDemand if command.name == "slowlog_get" => {
-            "if a node is saturated, replies slowly or was blocked; where it is allowed, also for new entries"
-        }
-        Frequency::OnDemand => "for open slots, and to count all keys of a primary",
+        Frequency::OnDemand { when } => when,
     };
 
     let words = match command.args {

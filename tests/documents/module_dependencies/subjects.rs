@@ -106,7 +106,7 @@ const RUN_ID_READERS: &[&str] = &[
     // Tells apart two servers that reply with the same node id in one poll.
     "src/cluster/model/cluster_view/build.rs",
     // These keep the reply to a rare command only while the process is the same.
-    "src/cluster/parse.rs",
+    "src/cluster/commands/reuse.rs",
     "src/polling/schedule/node_tables.rs",
     // A wait after a restart must not accept the old process.
     "src/analysis/maintenance/restart_plan.rs",

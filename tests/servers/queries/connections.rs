@@ -5,7 +5,7 @@ use std::time::Duration;
 use crate::common::dns_server::{Answer, DnsServer};
 use crate::common::fake_node::{FakeNode, Fault};
 use crate::common::node_client::{TestClient, cluster, kind, with_password_file};
-use rce_cluster::commands::{COMMANDS, CommandId, Frequency, QUERIED_SETTINGS, Replies};
+use rce_cluster::commands::{COMMANDS, CommandId, OptIns, QUERIED_SETTINGS, Replies};
 use rce_cluster::model::address::{Address, Target};
 use rce_cluster::model::errors::QueryError;
 use rce_cluster::model::reply::Reply;
@@ -28,9 +28,7 @@ async fn first_query_sends_every_command() {
     let asked: Vec<CommandId> = replies.command_replies.iter().map(|answer| answer.command).collect();
     let wanted: Vec<CommandId> = CommandId::ALL
         .into_iter()
-        .filter(|command_id| {
-            !matches!(command_id.definition().frequency, Frequency::OptIn | Frequency::OnDemand)
-        })
+        .filter(|command_id| !command_id.definition().is_opt_in() && !command_id.definition().is_on_demand())
         .collect();
     assert_eq!(asked, wanted);
 
@@ -99,13 +97,13 @@ async fn sends_opt_in_commands_if_enabled() {
     let stats = Reply::Bulk("# Commandstats\r\ncmdstat_ping:calls=1,usec=1,usec_per_call=1.00\r\n".into());
     let node = FakeNode::healthy().set_reply("INFO commandstats", stats).spawn().await;
     let mut client = TestClient::with_cluster(
-        Cluster { command_stats: true, latency_stats: true, hot_keys: true, ..cluster() },
+        Cluster { command_stats: true, opt_ins: OptIns { latency_stats: true, hot_keys: true }, ..cluster() },
         node.target(),
     );
 
     let replies = client.query().await;
     assert!(reply(&replies, CommandId::CommandStats).text().unwrap().contains("cmdstat_ping"));
-    let asked = COMMANDS.iter().filter(|command_id| command_id.frequency != Frequency::OnDemand);
+    let asked = COMMANDS.iter().filter(|command| !command.is_on_demand());
     assert_eq!(replies.command_replies.len(), asked.count());
 }
 

@@ -6,7 +6,7 @@
 
 use crate::checks::prelude::*;
 use crate::checks::{format_redis_cli, guard_user_placeholder};
-use rce_cluster::commands::{COMMANDS, Command, CommandId, Frequency, Need};
+use rce_cluster::commands::{COMMANDS, Command, CommandId, Need};
 use rce_cluster::model::errors::find_denied_user;
 
 /// Nodes where the exporter's user lacks the same permissions.
@@ -118,7 +118,7 @@ fn refused_commands(snapshot: &NodeSnapshot, need: Need, anywhere: &BTreeSet<&st
     let mut refused = Vec::new();
     for command in COMMANDS.iter().filter(|command| command.need == need && !command.acl_rule.is_empty()) {
         let is_denied = snapshot.denied_commands.iter().any(|denied| denied.command == command.name)
-            || (command.frequency == Frequency::OnDemand && anywhere.contains(command.name));
+            || (command.is_on_demand() && anywhere.contains(command.name));
         if is_denied && need_of_rule(command.acl_rule) == need && (!refuses_unknown || command.since == "all")
         {
             refused.push(command);

@@ -14,6 +14,7 @@ use crate::config::read::Keys;
 use crate::config::seed::{self, Seed};
 use crate::config::tls_key::TlsKey;
 use crate::config::{Cluster, Credentials, PasswordProgram, Secret, Tls};
+use rce_cluster::commands::OptIns;
 use rce_cluster::model::address::{Address, Target};
 use rce_cluster::model::check_limits::Expect;
 use rce_cluster::model::cluster_labels::ClusterLabels;
@@ -87,8 +88,7 @@ pub(super) fn validate(mut raw: RawCluster, file: Option<&Path>, section: &mut S
         limits: raw.limits.0,
         checks,
         command_stats: raw.command_stats,
-        latency_stats: raw.latency_stats,
-        hot_keys: raw.hot_keys,
+        opt_ins: OptIns { latency_stats: raw.latency_stats, hot_keys: raw.hot_keys },
         connection_probes: raw.connection_probes.unwrap_or(true),
         stall_pings: raw.stall_pings.unwrap_or(true),
         name_lookups: raw.name_lookups.unwrap_or(true),
