@@ -77,7 +77,7 @@ pub enum Subcommand {
     ///
     /// The exit code is 0 if the
     /// result is there, 1 if the operation was refused or has failed, and 3 if the cluster cannot be reached
-    Repair(rce_diagnosis::operations::arguments::Repair),
+    Repair(rce_operations::arguments::Repair),
     /// Write the files for a monitoring setup into a directory: alert rules, dashboards, the command that creates the ACL user,
     /// and configurations for the exporter, Prometheus and Alertmanager
     Export(Export),

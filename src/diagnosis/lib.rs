@@ -2,5 +2,4 @@
 
 pub mod advice;
 pub mod checks;
-pub mod operations;
 pub mod problems;

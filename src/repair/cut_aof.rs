@@ -10,8 +10,8 @@ use super::key_file::resp_reader::{ReadError, RespReader};
 use super::terminal::{Progress, Terminal};
 use rce_cluster::model::formats::format_bytes;
 use rce_cluster::model::plural::format_count;
-use rce_diagnosis::operations::arguments::CutAof;
-use rce_diagnosis::operations::decision::Announcement;
+use rce_operations::arguments::CutAof;
+use rce_operations::decision::Announcement;
 
 /// The line that marks where a file was cut, so that a second run cuts nothing more. Servers skip such annotations.
 const MARK: &[u8] = b"#cut by redis-cluster-exporter\r\n";

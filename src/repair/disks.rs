@@ -12,9 +12,9 @@ use crate::session::Session;
 use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::reply::Reply;
-use rce_diagnosis::operations::decision::Announcement;
-use rce_diagnosis::operations::topology::plan::list_nodes;
-use rce_diagnosis::operations::topology::writers::is_serving_primary;
+use rce_operations::decision::Announcement;
+use rce_operations::topology::plan::list_nodes;
+use rce_operations::topology::writers::is_serving_primary;
 
 /// The command that tests a disk. It only returns an error if the server cannot write its `nodes.conf`.
 pub(crate) const TEST_DISK: [&str; 2] = ["CLUSTER", "SAVECONFIG"];

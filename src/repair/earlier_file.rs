@@ -10,8 +10,8 @@ use super::key_file::file_reader::{Contents, KeyReader};
 use super::key_file::file_writer::{is_file_of_save, name_with_time};
 use super::session::Session;
 use rce_cluster::model::cluster_nodes::NodeId;
-use rce_diagnosis::operations::origin::{IncidentEnd, Origin, Restored};
-use rce_diagnosis::operations::rejoin::links::ReplicaLink;
+use rce_operations::origin::{IncidentEnd, Origin, Restored};
+use rce_operations::rejoin::links::ReplicaLink;
 use rce_polling::system_clock::wall_time;
 
 /// The extended attribute that records the end of the incident in which a file was saved. An attribute is used because it does not

@@ -3,7 +3,7 @@
 use rce_cluster::model::address::Target;
 use rce_cluster::model::errors::QueryError;
 use rce_daemon::run::exit_code::{FAILED, INVALID, UNKNOWN};
-use rce_diagnosis::operations::decision::Refusal;
+use rce_operations::decision::Refusal;
 
 pub(super) type Result<T> = std::result::Result<T, RepairError>;
 

@@ -5,13 +5,13 @@ use super::error::{RepairError, Result};
 use super::session::Session;
 use rce_cluster::model::address::Target;
 use rce_cluster::model::shell_quote::quote_for_shell;
-use rce_diagnosis::operations::arguments::{Hold, Release};
-use rce_diagnosis::operations::decision::Announcement;
-use rce_diagnosis::operations::holds::{
+use rce_operations::arguments::{Hold, Release};
+use rce_operations::decision::Announcement;
+use rce_operations::holds::{
     SyncSettings, announce_change, check_release, check_unseen_replicas, describe_endangered_replica,
     find_useless_hold,
 };
-use rce_diagnosis::operations::server_state::Reliance;
+use rce_operations::server_state::Reliance;
 
 pub(super) async fn run_hold(session: &mut Session, arguments: &Hold) -> Result<()> {
     let mut server = session.wait_for_named_server(&arguments.node, false).await?;

@@ -21,12 +21,12 @@ use rce_cluster::model::formats::format_keys;
 use rce_cluster::model::info::Info;
 use rce_cluster::model::slots::SlotSet;
 use rce_cluster::shard::is_serving;
-use rce_diagnosis::operations::arguments::MoveOrphans;
-use rce_diagnosis::operations::decision::Announcement;
-use rce_diagnosis::operations::key_access::{find_abandoned_imports, find_owners};
-use rce_diagnosis::operations::origin::Origin;
-use rce_diagnosis::operations::routes::describe_unmovable_slot;
-use rce_diagnosis::operations::server_state::Reliance;
+use rce_operations::arguments::MoveOrphans;
+use rce_operations::decision::Announcement;
+use rce_operations::key_access::{find_abandoned_imports, find_owners};
+use rce_operations::origin::Origin;
+use rce_operations::routes::describe_unmovable_slot;
+use rce_operations::server_state::Reliance;
 
 /// The orphaned keys of a node, before anything moves.
 struct Orphans {

@@ -19,13 +19,13 @@ use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::formats::{format_keys, join_first};
 use rce_cluster::model::shell_quote::quote_for_shell;
 use rce_cluster::model::slots::SlotSet;
-use rce_diagnosis::operations::arguments::{Operation, Rejoin};
-use rce_diagnosis::operations::decision::{Announcement, Refusal};
-use rce_diagnosis::operations::holds::{SyncSettings, announce_change, check_unseen_replicas};
-use rce_diagnosis::operations::nodes::find_target;
-use rce_diagnosis::operations::rejoin::absent::has_returned;
-use rce_diagnosis::operations::rejoin::links::{Protection, find_primary_to_hold};
-use rce_diagnosis::operations::rejoin::{
+use rce_operations::arguments::{Operation, Rejoin};
+use rce_operations::decision::{Announcement, Refusal};
+use rce_operations::holds::{SyncSettings, announce_change, check_unseen_replicas};
+use rce_operations::nodes::find_target;
+use rce_operations::rejoin::absent::has_returned;
+use rce_operations::rejoin::links::{Protection, find_primary_to_hold};
+use rce_operations::rejoin::{
     describe_membership, have_requested_full_syncs, is_outdated_primary, list_endangered_nodes,
     list_possible_holders, needs_replicas_to_write,
 };

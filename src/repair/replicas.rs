@@ -10,7 +10,7 @@ use super::session::{NODE_WAIT, Session};
 use rce_cluster::model::address::{Address, Target};
 use rce_cluster::model::formats::{format_seconds, join_first};
 use rce_cluster::model::info::{Info, sub_value};
-use rce_diagnosis::operations::decision::OVERRIDE;
+use rce_operations::decision::OVERRIDE;
 
 /// The pause between two reads of the replication offsets starts at 1 ms, and doubles up to this length.
 const LONGEST_PAUSE: Duration = Duration::from_millis(100);

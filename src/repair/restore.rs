@@ -27,15 +27,15 @@ use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::formats::{format_keys, format_seconds};
 use rce_cluster::model::slots::{SlotSet, compute_slot};
-use rce_diagnosis::operations::arguments::Restore;
-use rce_diagnosis::operations::decision::{Announcement, Harm};
-use rce_diagnosis::operations::huge_keys::find_pause;
-use rce_diagnosis::operations::key_access::list_databases;
-use rce_diagnosis::operations::nodes::parse_target;
-use rce_diagnosis::operations::reply_room::{BATCH_BYTES, BATCH_KEYS};
-use rce_diagnosis::operations::routes::list_owners_awaiting_coverage;
-use rce_diagnosis::operations::server_state::{Reliance, count_keys};
-use rce_diagnosis::operations::topology::set::FULL_COVERAGE;
+use rce_operations::arguments::Restore;
+use rce_operations::decision::{Announcement, Harm};
+use rce_operations::huge_keys::find_pause;
+use rce_operations::key_access::list_databases;
+use rce_operations::nodes::parse_target;
+use rce_operations::reply_room::{BATCH_BYTES, BATCH_KEYS};
+use rce_operations::routes::list_owners_awaiting_coverage;
+use rce_operations::server_state::{Reliance, count_keys};
+use rce_operations::topology::set::FULL_COVERAGE;
 use rce_polling::system_clock::wall_time;
 
 /// The message for a person who wants to restore a file that no step has written.

@@ -20,12 +20,12 @@ use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::formats::format_keys;
 use rce_cluster::model::info::Info;
 use rce_cluster::model::slots::SlotSet;
-use rce_diagnosis::operations::decision::Announcement;
-use rce_diagnosis::operations::key_access::{
+use rce_operations::decision::Announcement;
+use rce_operations::key_access::{
     find_assigned_slots, find_importing_slots, find_readable_slots, list_databases,
 };
-use rce_diagnosis::operations::rejoin::is_outdated_primary;
-use rce_diagnosis::operations::server_state::{Reliance, count_keys};
+use rce_operations::rejoin::is_outdated_primary;
+use rce_operations::server_state::{Reliance, count_keys};
 
 /// The errors with which a node refuses all reads until [`allow_reads`].
 const REFUSED_READS: [&str; 2] = ["CLUSTERDOWN", "MASTERDOWN"];

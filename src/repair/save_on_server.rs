@@ -11,9 +11,9 @@ use rce_cluster::model::address::Target;
 use rce_cluster::model::formats::format_keys;
 use rce_cluster::model::info::Info;
 use rce_cluster::shard::find_key_shortage;
-use rce_diagnosis::operations::arguments::Save;
-use rce_diagnosis::operations::decision::Announcement;
-use rce_diagnosis::operations::server_state::{Reliance, ServerState, count_keys};
+use rce_operations::arguments::Save;
+use rce_operations::decision::Announcement;
+use rce_operations::server_state::{Reliance, ServerState, count_keys};
 
 /// How long a child process of the server may report no further keys.
 const STALL_LIMIT: Duration = Duration::from_secs(60);

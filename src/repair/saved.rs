@@ -11,7 +11,7 @@ use super::key_file::file_reader::{KeyReader, has_end};
 use super::key_file::file_writer::{is_file_of_save, open_standard_output};
 use super::terminal::Terminal;
 use rce_cluster::model::formats::format_bytes;
-use rce_diagnosis::operations::arguments::Saved;
+use rce_operations::arguments::Saved;
 
 pub(super) async fn run(terminal: Terminal, arguments: &Saved) -> Result<()> {
     let Some(path) = &arguments.file else { return list_files(terminal).await };

@@ -16,8 +16,8 @@ pub(super) use progress::Progress;
 use rce_cluster::model::control_characters::replace_in_lines;
 use rce_cluster::model::formats::format_seconds;
 use rce_daemon::run::output::print_error;
-use rce_diagnosis::operations::arguments::{Operation, Repair};
-use rce_diagnosis::operations::decision::Refusal;
+use rce_operations::arguments::{Operation, Repair};
+use rce_operations::decision::Refusal;
 
 /// How long a question waits for an answer. Without a limit, a process in a pod would wait forever, because it gets no signal when its
 /// `kubectl` is gone.

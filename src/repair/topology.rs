@@ -1,4 +1,4 @@
-//! The operations on the topology. Their decisions are in `operations::topology`.
+//! The operations on the topology. Their decisions are in `rce_operations::topology`.
 
 pub(super) mod assign;
 mod census;

@@ -9,10 +9,10 @@ use rce_analysis::maintenance::restart_plan::limit_restart;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::formats::format_keys;
 use rce_cluster::shard::is_loss;
-use rce_diagnosis::operations::arguments::Wait;
-use rce_diagnosis::operations::nodes::find_node;
-use rce_diagnosis::operations::restarts::{can_appear, find_restarted};
-use rce_diagnosis::operations::server_state::Reliance;
+use rce_operations::arguments::Wait;
+use rce_operations::nodes::find_node;
+use rce_operations::restarts::{can_appear, find_restarted};
+use rce_operations::server_state::Reliance;
 
 /// Time between two polls. The wait can take minutes, and each poll connects to all nodes.
 const PAUSE: Duration = Duration::from_secs(2);

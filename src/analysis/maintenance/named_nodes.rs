@@ -5,7 +5,7 @@ use super::ok_to_stop::{Handover, StopAnswer};
 use super::restart_plan::{RestartPlan, RestartStep, find_run_id};
 use rce_cluster::model::cluster_view::{ClusterView, Member, has_containers};
 use rce_diagnosis::advice::{Reader, write_planned_repair};
-use rce_diagnosis::operations::node_selection::{NodeNames, select_nodes};
+use rce_operations::node_selection::{NodeNames, select_nodes};
 
 /// Whether the commands for this reader must name nodes by pod or id, and not by address. A pod always returns at a new address, and
 /// another container may. In other cases the commands keep the form that scripts rely on.

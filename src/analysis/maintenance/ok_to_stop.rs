@@ -19,8 +19,8 @@ use rce_cluster::shard::{Votes, list_weaknesses};
 use rce_diagnosis::checks::Context;
 use rce_diagnosis::checks::addresses::{OWN_ADDRESS_DIFFERS, describe_own_address};
 use rce_diagnosis::checks::settings::{find_handover_risks, find_long_sync_delay};
-use rce_diagnosis::operations::node_selection::{NodeNames, Selection, select_nodes};
 use rce_diagnosis::problems::Problems;
+use rce_operations::node_selection::{NodeNames, Selection, select_nodes};
 
 /// The answer in one word.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

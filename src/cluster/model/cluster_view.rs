@@ -11,6 +11,7 @@ mod host_names;
 mod member;
 mod membership;
 mod migrations;
+mod own_address;
 mod partitions;
 mod pasted;
 mod peer_contact;
@@ -48,6 +49,7 @@ pub use host_names::{HostName, can_have_name, find_pod, find_successor_in_pod, h
 pub use member::Member;
 pub use membership::{ClusterSeeds, NonMember, SeedAddress, is_same_cluster};
 pub use migrations::find_hidden_owners;
+pub use own_address::{AddressDifference, find_address_difference};
 pub use peer_contact::PeerContact;
 pub use response_times::measure_response;
 pub use service_signs::{OutageReason, ServiceSigns, are_all_silent, has_kept_running};

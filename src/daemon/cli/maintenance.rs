@@ -7,7 +7,7 @@ use rce_analysis::maintenance::slot_moves::Measure;
 use rce_cluster::model::address::Address;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::server_version::ServerVersion;
-use rce_diagnosis::operations::node_selection::NodeNames;
+use rce_operations::node_selection::NodeNames;
 
 /// Arguments of the command `ok-to-stop`.
 #[derive(Args, Clone)]

@@ -20,7 +20,7 @@ use rce_cluster::model::cluster_labels::ClusterLabels;
 use rce_cluster::model::time::Now;
 use rce_diagnosis::advice::write_procedures;
 use rce_diagnosis::checks::CHECKS;
-use rce_diagnosis::operations::node_selection::NodeNames;
+use rce_operations::node_selection::NodeNames;
 use rce_output::status::{self, ClusterFilter, ClusterStatus, stop_answer};
 use rce_polling::system_clock;
 

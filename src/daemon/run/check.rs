@@ -21,7 +21,7 @@ use rce_cluster::model::finding::CheckState;
 use rce_cluster::model::migration::{MigrationMechanism, OpenMigration};
 use rce_cluster::model::time::MonotonicTime;
 use rce_diagnosis::checks::{CheckResult, MIGRATION_STALLED, ORPHANED_KEYS};
-use rce_diagnosis::operations::nodes::is_host_name;
+use rce_operations::nodes::is_host_name;
 use rce_output::status::check_report::{BriefOptions, TextOptions};
 use rce_polling::capture::{self, CaptureError};
 use rce_polling::config::{Cluster, Config, Web, web_config};

@@ -21,8 +21,8 @@ use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{Member, explain_missing_cluster};
 use rce_cluster::model::formats::join_first;
 use rce_diagnosis::advice::Reader;
-use rce_diagnosis::operations::node_selection::{NodeNames, select_nodes};
-use rce_diagnosis::operations::nodes::is_host_name;
+use rce_operations::node_selection::{NodeNames, select_nodes};
+use rce_operations::nodes::is_host_name;
 use rce_output::status::{restart_plan as restart_report, stop_answer};
 use rce_polling::config::Config;
 

@@ -17,7 +17,7 @@ use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, explain_missing_cluster};
 use rce_cluster::model::formats::format_seconds;
 use rce_diagnosis::checks::Context;
-use rce_diagnosis::operations::node_selection::{NodeNames, select_nodes};
+use rce_operations::node_selection::{NodeNames, select_nodes};
 use rce_output::status::move_plan;
 use rce_polling::config::{Cluster, Config};
 use rce_polling::poll::{ConcurrencyLimit, Poller};

@@ -5,12 +5,12 @@
 use super::placeholders::{self, KnownValues, SOCKET};
 use super::step::{ShellCommand, is_caution};
 use crate::checks::guard_user_placeholder;
-use crate::operations::arguments::Repair;
 use rce_cluster::model::address::{Address, Target};
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::finding::{Finding, role};
 use rce_cluster::model::operator::{EXPORTER, REDIS_CLI};
 use rce_cluster::model::shell_quote::quote_for_shell;
+use rce_operations::arguments::Repair;
 
 /// Separates a command line from its shell comment.
 const COMMENT: &str = "  # ";

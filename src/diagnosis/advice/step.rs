@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use super::effects::StepEffect;
-use crate::operations::arguments::Repair;
 use rce_cluster::model::cluster_nodes::NodeId;
+use rce_operations::arguments::Repair;
 
 /// One step of a repair. A person can follow the step without reading the other steps.
 #[derive(Clone, Debug, PartialEq, Eq)]

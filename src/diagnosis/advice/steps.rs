@@ -8,12 +8,12 @@ use super::step::{LastResort, MarkedStep, ShellCommand, Step};
 use super::step_list::StepList;
 use super::templates::{self, Section};
 use crate::checks::{Check, CheckResult, NODE_FAILED, find_check};
-use crate::operations::arguments::{Operation, Repair};
-use crate::operations::nodes::find_node;
-use crate::operations::topology::resync::require_source;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::finding::{Finding, Placeholder, role, situation};
 use rce_cluster::model::shell_quote::quote_for_shell;
+use rce_operations::arguments::{Operation, Repair};
+use rce_operations::nodes::find_node;
+use rce_operations::topology::resync::require_source;
 
 /// The default last resort, for runbooks that have none of their own. `GONE` is the placeholder for the missing nodes.
 const IF_NODE_STAYS_AWAY: &str = "If GONE never returns, remove it from the cluster and add a new replica.";

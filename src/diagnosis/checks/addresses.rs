@@ -12,7 +12,6 @@ mod wrong_address;
 pub(super) use hostname_unresolved::note_unresolved;
 pub(super) use internal_addresses::{InternalAddresses, note_outside};
 pub(super) use outdated_addresses::find_outdated_addresses;
-pub(crate) use own_address::find_correcting_meeting;
 pub(super) use own_address::note_own_addresses;
 pub use own_address::{OWN_ADDRESS_DIFFERS, describe_own_address};
 pub(super) use wrong_address::find_wrong_address;

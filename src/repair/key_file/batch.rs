@@ -5,7 +5,7 @@ use std::io::Write;
 
 use crate::pipeline::pack_command;
 use rce_cluster::model::formats::format_keys;
-use rce_diagnosis::operations::huge_keys::KeySize;
+use rce_operations::huge_keys::KeySize;
 
 /// The text of the first command of a file, before the version of its format.
 pub(super) const FILE_HEAD: &str = "redis-cluster-exporter keys ";

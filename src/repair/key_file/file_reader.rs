@@ -14,8 +14,8 @@ use crate::error::{RepairError, Result};
 use crate::terminal::{Progress, Terminal};
 use rce_cluster::model::info::parse_digits;
 use rce_cluster::model::slots::{SlotSet, compute_slot};
-use rce_diagnosis::operations::origin::Origin;
-use rce_diagnosis::operations::reply_room::{BATCH_BYTES, BATCH_KEYS};
+use rce_operations::origin::Origin;
+use rce_operations::reply_room::{BATCH_BYTES, BATCH_KEYS};
 
 /// The bytes at the end of a file that certainly contain its last line.
 const END_BYTES: u64 = 64;

@@ -16,7 +16,7 @@ use crate::error::{RepairError, Result};
 use crate::pipeline::pack_command;
 use rce_cluster::model::formats::format_keys;
 use rce_daemon::run::output::print_error;
-use rce_diagnosis::operations::origin::Origin;
+use rce_operations::origin::Origin;
 use rce_polling::system_clock::wall_time;
 
 /// The most bytes that are written between two checks of the free disk space.

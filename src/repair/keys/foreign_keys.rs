@@ -18,10 +18,8 @@ use rce_cluster::model::reply::Reply;
 use rce_cluster::model::server_version::Feature;
 use rce_cluster::model::slots::SlotSet;
 use rce_cluster::parse::{parse_atomic_imports, parse_single_table};
-use rce_diagnosis::operations::key_access::{
-    find_owners, find_readable_slots, hides_foreign_keys, list_databases,
-};
-use rce_diagnosis::operations::topology::writers::list_marking_servers;
+use rce_operations::key_access::{find_owners, find_readable_slots, hides_foreign_keys, list_databases};
+use rce_operations::topology::writers::list_marking_servers;
 
 /// How many slots are counted in one pipeline, and (`MARKED_AT_ONCE`) marked in one transaction. Both are small, because large
 /// client buffers would make a node at `maxmemory` evict keys.

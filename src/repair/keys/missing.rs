@@ -17,10 +17,10 @@ use rce_cluster::model::address::Target;
 use rce_cluster::model::formats::{format_keys, format_with_commas};
 use rce_cluster::model::info::Info;
 use rce_cluster::model::slots::{SlotSet, compute_slot};
-use rce_diagnosis::operations::key_access::list_databases;
-use rce_diagnosis::operations::reply_room::{ReplyRoom, SCANNED_KEYS};
-use rce_diagnosis::operations::routes::{Route, Routes};
-use rce_diagnosis::operations::server_state::count_keys;
+use rce_operations::key_access::list_databases;
+use rce_operations::reply_room::{ReplyRoom, SCANNED_KEYS};
+use rce_operations::routes::{Route, Routes};
+use rce_operations::server_state::count_keys;
 use rce_polling::system_clock::wall_time;
 
 const COUNTING: &str = "Counting the keys that the cluster lacks";

@@ -13,13 +13,11 @@ use rce_cluster::model::check_limits::risky_settings::OUTPUT_BUFFER_LIMIT;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::reply::Reply;
 use rce_cluster::shard::MemoryUse;
-use rce_diagnosis::operations::decision::{Harm, Refusal};
-use rce_diagnosis::operations::huge_keys::find_pause;
-use rce_diagnosis::operations::reply_room::{BATCH_BYTES, ClientLimit, ReplyRoom};
-use rce_diagnosis::operations::room::{
-    bound_memory, count_fitting, count_within, describe_overflow, evicts_anyway,
-};
-use rce_diagnosis::operations::server_state::count_keys;
+use rce_operations::decision::{Harm, Refusal};
+use rce_operations::huge_keys::find_pause;
+use rce_operations::reply_room::{BATCH_BYTES, ClientLimit, ReplyRoom};
+use rce_operations::room::{bound_memory, count_fitting, count_within, describe_overflow, evicts_anyway};
+use rce_operations::server_state::count_keys;
 use rce_polling::system_clock::wall_time;
 
 /// The codes of temporary errors: the server may accept the key later, or the key's slot has moved to another node.

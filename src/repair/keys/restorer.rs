@@ -18,9 +18,9 @@ use rce_cluster::model::address::Target;
 use rce_cluster::model::formats::format_keys;
 use rce_cluster::model::reply::Reply;
 use rce_cluster::model::slots::compute_slot;
-use rce_diagnosis::operations::huge_keys::choose_node_timeout;
-use rce_diagnosis::operations::routes::{Route, Routes, list_owners_awaiting_coverage};
-use rce_diagnosis::operations::topology::set::FULL_COVERAGE;
+use rce_operations::huge_keys::choose_node_timeout;
+use rce_operations::routes::{Route, Routes, list_owners_awaiting_coverage};
+use rce_operations::topology::set::FULL_COVERAGE;
 use receipts::Receipts;
 pub(crate) use tally::Tally;
 

@@ -20,12 +20,12 @@ use rce_cluster::model::info::Info;
 use rce_cluster::model::server_version::Feature;
 use rce_cluster::model::slots::SlotSet;
 use rce_cluster::shard::MemoryUse;
-use rce_diagnosis::operations::decision::Harm;
-use rce_diagnosis::operations::huge_keys::{HUGE_BYTES, find_pause};
-use rce_diagnosis::operations::key_access::list_databases;
-use rce_diagnosis::operations::reply_room::{BATCH_BYTES, CLIENT_MEMORY, ReplyRoom};
-use rce_diagnosis::operations::room::count_within;
-use rce_diagnosis::operations::server_state::count_keys;
+use rce_operations::decision::Harm;
+use rce_operations::huge_keys::{HUGE_BYTES, find_pause};
+use rce_operations::key_access::list_databases;
+use rce_operations::reply_room::{BATCH_BYTES, CLIENT_MEMORY, ReplyRoom};
+use rce_operations::room::count_within;
+use rce_operations::server_state::count_keys;
 use round_trip::{RequestedValues, Scan, ValueTiming};
 
 /// Reads all keys of a server in batches. After an error reply, the same batch can be read again.

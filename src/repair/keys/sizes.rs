@@ -7,8 +7,8 @@ use crate::connection::Connection;
 use crate::error::Result;
 use rce_cluster::model::reply::Reply;
 use rce_cluster::model::slots::SlotSet;
-use rce_diagnosis::operations::huge_keys::{HUGE_BYTES, KeySize};
-use rce_diagnosis::operations::room::count_within;
+use rce_operations::huge_keys::{HUGE_BYTES, KeySize};
+use rce_operations::room::count_within;
 
 /// The first measurement looks at few elements of each key, because a server runs hundreds of these commands without a pause.
 pub(super) const ESTIMATE: KeyCommands = &[&["MEMORY", "USAGE", KEY, "SAMPLES", "128"]];

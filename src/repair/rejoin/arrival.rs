@@ -13,11 +13,11 @@ use crate::terminal::Progress;
 use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::formats::join_first;
-use rce_diagnosis::operations::arguments::{Operation, Rejoin, Repair};
-use rce_diagnosis::operations::managed::check_command;
-use rce_diagnosis::operations::nodes::{find_node, find_target};
-use rce_diagnosis::operations::rejoin::absent::has_returned;
-use rce_diagnosis::operations::rejoin::links::Protection;
+use rce_operations::arguments::{Operation, Rejoin, Repair};
+use rce_operations::managed::check_command;
+use rce_operations::nodes::{find_node, find_target};
+use rce_operations::rejoin::absent::has_returned;
+use rce_operations::rejoin::links::Protection;
 
 /// How long the nodes may take to return. The hosts of a zone do not come back at the same moment.
 const ARRIVAL_WAIT: Duration = Duration::from_secs(45);

@@ -9,8 +9,8 @@ use crate::keys::missing::{count_missing_in_file, describe_missing};
 use crate::session::Session;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::slots::compute_slot;
-use rce_diagnosis::operations::arguments::{Operation, Restore};
-use rce_diagnosis::operations::rejoin::OutdatedCopy;
+use rce_operations::arguments::{Operation, Restore};
+use rce_operations::rejoin::OutdatedCopy;
 
 /// Prints how many of the `keys` of a file the cluster lacks, and the command that restores them.
 pub(super) async fn offer_restore(session: &Session, restore: Restore, keys: u64) {

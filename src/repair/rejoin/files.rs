@@ -11,9 +11,9 @@ use crate::session::Session;
 use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::formats::format_keys;
-use rce_diagnosis::operations::arguments::{Rejoin, Restore};
-use rce_diagnosis::operations::nodes::find_target;
-use rce_diagnosis::operations::rejoin::{describe_lead, find_newer_copy, list_newest_first};
+use rce_operations::arguments::{Rejoin, Restore};
+use rce_operations::nodes::find_target;
+use rce_operations::rejoin::{describe_lead, find_newer_copy, list_newest_first};
 
 /// The file for one node.
 pub(super) struct NodeFile {

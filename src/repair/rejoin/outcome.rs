@@ -8,10 +8,10 @@ use crate::error::Result;
 use crate::key_file::file_writer::{KeyWriter, name_with_time};
 use crate::session::Session;
 use rce_cluster::model::cluster_nodes::NodeId;
-use rce_diagnosis::operations::arguments::Rejoin;
-use rce_diagnosis::operations::nodes::find_node;
-use rce_diagnosis::operations::origin::{IncidentEnd, Origin};
-use rce_diagnosis::operations::rejoin::links::{
+use rce_operations::arguments::Rejoin;
+use rce_operations::nodes::find_node;
+use rce_operations::origin::{IncidentEnd, Origin};
+use rce_operations::rejoin::links::{
     Protection, describe_keys_deleted_with_slots, describe_sync_without_hold,
 };
 use rce_polling::system_clock::wall_time;

@@ -6,7 +6,7 @@ use crate::session::Session;
 use rce_cluster::model::cluster_view::Member;
 use rce_cluster::model::formats::format_keys;
 use rce_cluster::model::slots::SlotSet;
-use rce_diagnosis::operations::origin::Origin;
+use rce_operations::origin::Origin;
 
 /// The origin of a file, if that is another cluster.
 pub(super) fn find_foreign_origin<'a>(session: &Session, contents: &'a Contents) -> Option<&'a Origin> {

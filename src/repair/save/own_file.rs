@@ -8,10 +8,10 @@ use rce_cluster::model::cluster_nodes::ClusterNodes;
 use rce_cluster::model::formats::format_keys;
 use rce_cluster::model::info::Info;
 use rce_cluster::model::slots::SlotSet;
-use rce_diagnosis::operations::arguments::{Operation, Release, Save};
-use rce_diagnosis::operations::decision::Refusal;
-use rce_diagnosis::operations::key_access::{find_assigned_slots, find_importing_slots, hides_foreign_keys};
-use rce_diagnosis::operations::server_state::count_keys;
+use rce_operations::arguments::{Operation, Release, Save};
+use rce_operations::decision::Refusal;
+use rce_operations::key_access::{find_assigned_slots, find_importing_slots, hides_foreign_keys};
+use rce_operations::server_state::count_keys;
 
 /// Refuses a node that has keys which it gives to no client. Returns the keys in other slots that a primary gives out while it imports
 /// these slots. A replica is left ready for reads.

@@ -4,9 +4,9 @@ use super::Session;
 use crate::connection::Connection;
 use crate::error::Result;
 use rce_cluster::model::info::Info;
-use rce_diagnosis::operations::arguments::{Operation, Repair};
-use rce_diagnosis::operations::nodes::{find_node, parse_target};
-use rce_diagnosis::operations::origin::{Origin, describe_cluster, is_in_other_cluster};
+use rce_operations::arguments::{Operation, Repair};
+use rce_operations::nodes::{find_node, parse_target};
+use rce_operations::origin::{Origin, describe_cluster, is_in_other_cluster};
 use rce_polling::system_clock::wall_time;
 
 impl Session {

@@ -9,7 +9,7 @@ use crate::error::{RepairError, Result};
 use rce_cluster::model::address::Target;
 use rce_cluster::model::formats::format_keys;
 use rce_cluster::model::info::Info;
-use rce_diagnosis::operations::server_state::{Reliance, ServerState};
+use rce_operations::server_state::{Reliance, ServerState};
 
 /// The watched servers, each with its state when the operation began to rely on it.
 pub(super) type Watched = BTreeMap<Target, (ServerState, Reliance)>;

@@ -6,9 +6,9 @@ use std::sync::OnceLock;
 use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::ClusterView;
-use rce_diagnosis::operations::arguments::Repair;
-use rce_diagnosis::operations::rejoin::absent::list_awaited_nodes;
-use rce_diagnosis::operations::rejoin::links::Protection;
+use rce_operations::arguments::Repair;
+use rce_operations::rejoin::absent::list_awaited_nodes;
+use rce_operations::rejoin::links::Protection;
 
 /// The node of one call.
 pub(crate) struct NamedNode {

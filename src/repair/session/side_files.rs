@@ -8,8 +8,8 @@ use crate::error::Result;
 use crate::key_file::batch::SavedKey;
 use crate::key_file::file_writer::KeyWriter;
 use rce_cluster::model::formats::format_keys;
-use rce_diagnosis::operations::arguments::{Operation, Restore};
-use rce_diagnosis::operations::origin::Origin;
+use rce_operations::arguments::{Operation, Restore};
+use rce_operations::origin::Origin;
 
 #[derive(Default)]
 pub(super) struct SideFiles {

@@ -7,7 +7,7 @@ use super::Session;
 use crate::access::PASSWORD_FILE;
 use rce_cluster::model::operator::EXPORTER;
 use rce_cluster::model::shell_quote::quote_for_shell;
-use rce_diagnosis::operations::arguments::{Operation, Repair, Restore, Save};
+use rce_operations::arguments::{Operation, Repair, Restore, Save};
 
 impl Session {
     /// The lines that save a node to standard output in place of `path`, and that restore its keys from there.

@@ -14,7 +14,7 @@ use rce_cluster::model::cluster_view::Member;
 use rce_cluster::model::shell_quote::quote_for_shell;
 use rce_cluster::model::slots::SlotSet;
 use rce_daemon::run::output::print_error;
-use rce_diagnosis::operations::key_access::{find_arriving_slots, find_importing_slots};
+use rce_operations::key_access::{find_arriving_slots, find_importing_slots};
 
 /// How often a command that undoes a change is repeated if the server refuses it.
 const UNDO_REPEATS: u32 = 15;

@@ -15,8 +15,8 @@ use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::errors::{ErrorCause, QueryError};
 use rce_cluster::model::formats::{format_bytes, join_first};
 use rce_cluster::model::info::Info;
-use rce_diagnosis::operations::decision::Refusal;
-use rce_diagnosis::operations::nodes::{find_target, is_host_name, parse_target};
+use rce_operations::decision::Refusal;
+use rce_operations::nodes::{find_target, is_host_name, parse_target};
 
 /// How long a server that was just started may take to reply, or to load more of its data.
 pub(crate) const NODE_WAIT: Duration = Duration::from_secs(15);

@@ -6,10 +6,10 @@ use super::servers::read_server;
 use crate::error::Result;
 use crate::session::Session;
 use rce_cluster::model::server_version::Feature;
-use rce_diagnosis::operations::arguments::Assign;
-use rce_diagnosis::operations::nodes::parse_target;
-use rce_diagnosis::operations::server_state::Reliance;
-use rce_diagnosis::operations::topology::assign::{Request, decide, decide_alone};
+use rce_operations::arguments::Assign;
+use rce_operations::nodes::parse_target;
+use rce_operations::server_state::Reliance;
+use rce_operations::topology::assign::{Request, decide, decide_alone};
 
 const FAILURE: &str = "Not all nodes accept the new owner. Compare CLUSTER NODES on them.";
 

@@ -5,8 +5,8 @@ use crate::keys::foreign_keys::{count_foreign_keys, count_slots};
 use crate::session::Session;
 use rce_cluster::model::cluster_view::Member;
 use rce_cluster::model::slots::SlotSet;
-use rce_diagnosis::operations::key_access::list_databases;
-use rce_diagnosis::operations::topology::assign::{Census, KeyPlaces};
+use rce_operations::key_access::list_databases;
+use rce_operations::topology::assign::{Census, KeyPlaces};
 
 /// Counts the keys on those primaries that reply and that `is_wanted` selects.
 pub(super) async fn take_census(session: &Session, is_wanted: impl Fn(&Member) -> bool) -> Result<Census> {

@@ -20,15 +20,15 @@ use crate::terminal::Progress;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::formats::{format_bytes, format_keys};
 use rce_cluster::model::slots::SlotSet;
-use rce_diagnosis::operations::arguments::CloseSlots;
-use rce_diagnosis::operations::decision::Harm;
-use rce_diagnosis::operations::key_access::list_databases;
-use rce_diagnosis::operations::nodes::find_target;
-use rce_diagnosis::operations::server_state::Reliance;
-use rce_diagnosis::operations::topology::close_slots::{
+use rce_operations::arguments::CloseSlots;
+use rce_operations::decision::Harm;
+use rce_operations::key_access::list_databases;
+use rce_operations::nodes::find_target;
+use rce_operations::server_state::Reliance;
+use rce_operations::topology::close_slots::{
     decide_keep, decide_move, find_other_target, find_overflow, is_involved,
 };
-use rce_diagnosis::operations::topology::plan::{NodeCommand, Plan, Stop};
+use rce_operations::topology::plan::{NodeCommand, Plan, Stop};
 
 const FAILURE: &str = "Some slots are still open.";
 

@@ -4,10 +4,10 @@ use super::plans::{agree, wait_for_nodes, watch_receivers};
 use crate::error::{RepairError, Result};
 use crate::session::Session;
 use rce_cluster::model::cluster_nodes::NodeId;
-use rce_diagnosis::operations::arguments::CopyFunctions;
-use rce_diagnosis::operations::server_state::Reliance;
-use rce_diagnosis::operations::topology::functions::{Libraries, decide};
-use rce_diagnosis::operations::topology::plan::Stop;
+use rce_operations::arguments::CopyFunctions;
+use rce_operations::server_state::Reliance;
+use rce_operations::topology::functions::{Libraries, decide};
+use rce_operations::topology::plan::Stop;
 
 pub(crate) async fn run(session: &mut Session, arguments: &CopyFunctions) -> Result<()> {
     let source = session.wait_for_node(&arguments.source).await?;

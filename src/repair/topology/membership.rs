@@ -7,12 +7,12 @@ use super::plans::{Attempts, REPEAT, agree, carry_out, find_absent, run_plan, wa
 use super::servers::read_server;
 use crate::error::{RepairError, Result};
 use crate::session::{PAUSE, Session};
-use rce_diagnosis::operations::arguments::{Forget, Meet};
-use rce_diagnosis::operations::decision::Refusal;
-use rce_diagnosis::operations::nodes::find_target;
-use rce_diagnosis::operations::server_state::Reliance;
-use rce_diagnosis::operations::topology::plan::Stop;
-use rce_diagnosis::operations::topology::{forget, meet};
+use rce_operations::arguments::{Forget, Meet};
+use rce_operations::decision::Refusal;
+use rce_operations::nodes::find_target;
+use rce_operations::server_state::Reliance;
+use rce_operations::topology::plan::Stop;
+use rce_operations::topology::{forget, meet};
 
 /// How long `meet` keeps trying. It exceeds the minute for which a node ignores a peer after `CLUSTER FORGET`.
 const BAN_WAIT: Duration = Duration::from_secs(70);

@@ -15,9 +15,9 @@ use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::info::Info;
 use rce_cluster::model::reply::Reply;
 use rce_cluster::model::slots::SlotSet;
-use rce_diagnosis::operations::reply_room::ReplyRoom;
-use rce_diagnosis::operations::topology::close_slots::compute_migrate_timeout;
-use rce_diagnosis::operations::topology::plan::NodeCommand;
+use rce_operations::reply_room::ReplyRoom;
+use rce_operations::topology::close_slots::compute_migrate_timeout;
+use rce_operations::topology::plan::NodeCommand;
 
 /// The most keys in one `MIGRATE`.
 pub(super) const BATCH_KEYS: usize = 100;

@@ -9,9 +9,9 @@ use crate::session::Session;
 use crate::terminal::Progress;
 use rce_cluster::model::formats::{format_bytes, format_keys};
 use rce_cluster::model::slots::{SlotSet, compute_slot};
-use rce_diagnosis::operations::decision::Harm;
-use rce_diagnosis::operations::huge_keys::find_pause;
-use rce_diagnosis::operations::key_access::list_databases;
+use rce_operations::decision::Harm;
+use rce_operations::huge_keys::find_pause;
+use rce_operations::key_access::list_databases;
 
 /// The keys that the owner has in some slots, in all databases.
 #[derive(Default)]

@@ -14,10 +14,10 @@ use crate::session::{PAUSE, Session};
 use crate::terminal::Progress;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::formats::format_seconds;
-use rce_diagnosis::operations::server_state::Reliance;
-use rce_diagnosis::operations::topology::addresses::find_former_holder;
-use rce_diagnosis::operations::topology::plan::{Decision, NodeCommand, Plan, Stop};
-use rce_diagnosis::operations::topology::writers::list_tested_servers;
+use rce_operations::server_state::Reliance;
+use rce_operations::topology::addresses::find_former_holder;
+use rce_operations::topology::plan::{Decision, NodeCommand, Plan, Stop};
+use rce_operations::topology::writers::list_tested_servers;
 
 /// Time after which the commands of a plan are sent again. It is shorter than the five seconds after which a `CLUSTER FAILOVER`
 /// expires.

@@ -12,12 +12,12 @@ use rce_cluster::model::address::{Address, Target};
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::Member;
 use rce_cluster::model::plural::format_count;
-use rce_diagnosis::operations::arguments::{Operation, Promote, Rejoin};
-use rce_diagnosis::operations::holds::SyncSettings;
-use rce_diagnosis::operations::nodes::parse_target;
-use rce_diagnosis::operations::server_state::Reliance;
-use rce_diagnosis::operations::topology::plan::{Decision, NodeCommand, Plan};
-use rce_diagnosis::operations::topology::promote::{self, Method, Promotion, Request, Threat, require_votes};
+use rce_operations::arguments::{Operation, Promote, Rejoin};
+use rce_operations::holds::SyncSettings;
+use rce_operations::nodes::parse_target;
+use rce_operations::server_state::Reliance;
+use rce_operations::topology::plan::{Decision, NodeCommand, Plan};
+use rce_operations::topology::promote::{self, Method, Promotion, Request, Threat, require_votes};
 
 pub(crate) async fn run(session: &mut Session, arguments: &Promote) -> Result<()> {
     let id = session.wait_for_node(&arguments.node).await?;

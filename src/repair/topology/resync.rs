@@ -12,11 +12,11 @@ use crate::session::{PAUSE, Session};
 use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::ClusterView;
-use rce_diagnosis::operations::arguments::{Forget, Meet, Operation, Resync, Wait};
-use rce_diagnosis::operations::nodes::find_target;
-use rce_diagnosis::operations::server_state::Reliance;
-use rce_diagnosis::operations::topology::plan::NodeCommand;
-use rce_diagnosis::operations::topology::resync::{self, RESET, write_epoch_bumps, write_forgets};
+use rce_operations::arguments::{Forget, Meet, Operation, Resync, Wait};
+use rce_operations::nodes::find_target;
+use rce_operations::server_state::Reliance;
+use rce_operations::topology::plan::NodeCommand;
+use rce_operations::topology::resync::{self, RESET, write_epoch_bumps, write_forgets};
 
 pub(crate) async fn run(session: &mut Session, arguments: &Resync) -> Result<()> {
     let old_id = session.wait_for_node(&arguments.node).await?;

@@ -7,7 +7,7 @@ use crate::error::{RepairError, Result};
 use crate::session::Session;
 use rce_cluster::model::address::{Address, Target, is_loopback};
 use rce_cluster::model::cluster_nodes::NodeRow;
-use rce_diagnosis::operations::topology::meet::Server;
+use rce_operations::topology::meet::Server;
 
 /// Reads the node table and the address of a server, which need not be a member.
 pub(super) async fn read_server(session: &Session, target: &Target) -> Result<Server> {

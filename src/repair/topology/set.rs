@@ -7,10 +7,10 @@ use crate::error::{RepairError, Result};
 use crate::session::Session;
 use rce_cluster::model::address::Target;
 use rce_cluster::model::plural::format_count;
-use rce_diagnosis::operations::arguments::Set;
-use rce_diagnosis::operations::server_state::Reliance;
-use rce_diagnosis::operations::topology::plan::{NodeCommand, Stop, list_nodes};
-use rce_diagnosis::operations::topology::set::{decide, is_secret};
+use rce_operations::arguments::Set;
+use rce_operations::server_state::Reliance;
+use rce_operations::topology::plan::{NodeCommand, Stop, list_nodes};
+use rce_operations::topology::set::{decide, is_secret};
 
 pub(crate) async fn run(session: &mut Session, arguments: &Set) -> Result<()> {
     let name = &arguments.name.to_ascii_lowercase();

@@ -6,13 +6,13 @@ use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::errors::QueryError;
 use rce_cluster::shard::is_absent;
 use rce_diagnosis::advice::MarkedStep;
-use rce_diagnosis::operations::arguments::{Operation, Promote};
-use rce_diagnosis::operations::holds::{check_release, find_useless_hold};
-use rce_diagnosis::operations::nodes::{find_node, find_target};
-use rce_diagnosis::operations::topology::addresses::find_former_holder;
-use rce_diagnosis::operations::topology::assign::{self, Census};
-use rce_diagnosis::operations::topology::plan::{Decision, Stop};
-use rce_diagnosis::operations::topology::{close_slots, forget, meet, promote, resync, set};
+use rce_operations::arguments::{Operation, Promote};
+use rce_operations::holds::{check_release, find_useless_hold};
+use rce_operations::nodes::{find_node, find_target};
+use rce_operations::topology::addresses::find_former_holder;
+use rce_operations::topology::assign::{self, Census};
+use rce_operations::topology::plan::{Decision, Stop};
+use rce_operations::topology::{close_slots, forget, meet, promote, resync, set};
 
 /// The actions after which the cluster is as before.
 const LOOKS: [&str; 5] = ["inspect", "find_volume", "copy_data_directory", "copy_rdb_file", "save_on_host"];

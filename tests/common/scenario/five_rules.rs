@@ -4,7 +4,7 @@ use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::finding::Finding;
 use rce_cluster::shard::{find_harm, would_take_unassigned_slots};
 use rce_diagnosis::advice::{MarkedStep, ShellCommand};
-use rce_diagnosis::operations::arguments::Operation;
+use rce_operations::arguments::Operation;
 
 /// The commands of `redis-cli` that can lose keys.
 const LOSING_COMMANDS: [&str; 6] =

@@ -11,9 +11,9 @@ use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::finding::{CheckState, Finding, Placeholder};
 use rce_cluster::model::time::MonotonicTime;
 use rce_diagnosis::advice::{MarkedStep, Reader};
-use rce_diagnosis::operations::arguments::Operation;
-use rce_diagnosis::operations::nodes::find_node;
-use rce_diagnosis::operations::rejoin::list_possible_holders;
+use rce_operations::arguments::Operation;
+use rce_operations::nodes::find_node;
+use rce_operations::rejoin::list_possible_holders;
 
 use super::evidence;
 

@@ -10,7 +10,7 @@ use rce_analysis::maintenance::ok_to_stop::{self, Answer, StopAnswer, StopSimula
 use rce_analysis::maintenance::restart_plan::{plan_restart, plan_restart_below};
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::cluster_nodes::FailureFlag;
-use rce_diagnosis::operations::node_selection::{NodeNames, Selection, select_nodes};
+use rce_operations::node_selection::{NodeNames, Selection, select_nodes};
 use rce_output::status::{restart_plan, stop_answer};
 
 fn healthy() -> Cluster {

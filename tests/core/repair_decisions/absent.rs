@@ -3,9 +3,9 @@
 use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_nodes::FailureFlag::Fail;
 use rce_cluster::model::slots::SlotSet;
-use rce_diagnosis::operations::rejoin::absent::list_awaited_nodes;
-use rce_diagnosis::operations::topology::assign::{self, Census, Request};
-use rce_diagnosis::operations::topology::close_slots::decide_move;
+use rce_operations::rejoin::absent::list_awaited_nodes;
+use rce_operations::topology::assign::{self, Census, Request};
+use rce_operations::topology::close_slots::decide_move;
 
 use super::poll;
 use crate::common::simulated_cluster::{Cluster, Link};

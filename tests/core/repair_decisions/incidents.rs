@@ -1,8 +1,8 @@
 //! Which files belong to the present incident, and which syncs `rejoin` reports.
 
 use rce_cluster::model::time::WallTime;
-use rce_diagnosis::operations::origin::{IncidentEnd, Origin};
-use rce_diagnosis::operations::rejoin::links::{
+use rce_operations::origin::{IncidentEnd, Origin};
+use rce_operations::rejoin::links::{
     Protection, ReplicaLink, describe_keys_deleted_with_slots, describe_sync_without_hold,
 };
 

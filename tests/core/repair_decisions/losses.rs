@@ -1,7 +1,7 @@
 //! What proves a loss for `restore --if-lost`.
 
 use rce_cluster::model::time::WallTime;
-use rce_diagnosis::operations::origin::{Loss, Origin};
+use rce_operations::origin::{Loss, Origin};
 
 use super::{poll, with_keys};
 use crate::common::simulated_cluster::Cluster;

@@ -2,7 +2,7 @@
 
 use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_nodes::FailureFlag::Fail;
-use rce_diagnosis::operations::topology::{forget, functions, meet, resync, set};
+use rce_operations::topology::{forget, functions, meet, resync, set};
 
 use super::{assert_begins, describe, poll, with_failed_m1, with_keys};
 use crate::common::simulated_cluster::{Cluster, Link};

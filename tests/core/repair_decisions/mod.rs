@@ -11,7 +11,7 @@ mod slots;
 
 use rce_cluster::model::cluster_nodes::FailureFlag;
 use rce_cluster::model::cluster_view::ClusterView;
-use rce_diagnosis::operations::topology::plan::{Decision, Stop};
+use rce_operations::topology::plan::{Decision, Stop};
 
 use crate::common::scenario::Analyzer;
 use crate::common::simulated_cluster::{Cluster, Link};

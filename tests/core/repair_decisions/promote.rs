@@ -3,8 +3,8 @@
 use rce_cluster::model::address::Address;
 use rce_cluster::model::cluster_nodes::FailureFlag::{Fail, Pfail};
 use rce_cluster::model::errors::QueryError;
-use rce_diagnosis::operations::topology::plan::Stop;
-use rce_diagnosis::operations::topology::promote::{self, Method, Request, Threat};
+use rce_operations::topology::plan::Stop;
+use rce_operations::topology::promote::{self, Method, Request, Threat};
 
 use super::{assert_begins, describe, poll, with_failed_m1, with_keys};
 use crate::common::simulated_cluster::{Cluster, Link};

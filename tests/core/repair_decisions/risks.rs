@@ -1,9 +1,9 @@
 //! The calls that are refused because they would lose keys or stop a shard, and those that only get a caution.
 
 use rce_cluster::model::address::Target;
-use rce_diagnosis::operations::holds::{SyncSettings, find_useless_hold};
-use rce_diagnosis::operations::topology::promote::{self, Request};
-use rce_diagnosis::operations::topology::{assign, forget, set};
+use rce_operations::holds::{SyncSettings, find_useless_hold};
+use rce_operations::topology::promote::{self, Request};
+use rce_operations::topology::{assign, forget, set};
 
 use super::{assert_begins, describe, poll, with_failed_m1, with_keys};
 use crate::common::simulated_cluster::{Cluster, Link};

@@ -3,8 +3,8 @@
 use std::ops::RangeInclusive;
 
 use rce_cluster::model::slots::SlotSet;
-use rce_diagnosis::operations::topology::assign::{self, Census, KeyPlaces, Request};
-use rce_diagnosis::operations::topology::close_slots;
+use rce_operations::topology::assign::{self, Census, KeyPlaces, Request};
+use rce_operations::topology::close_slots;
 
 use super::{assert_begins, describe, poll, with_failed_m1, with_keys};
 use crate::common::simulated_cluster::Cluster;

@@ -111,14 +111,14 @@ const RUN_ID_READERS: &[&str] = &[
     // A wait after a restart must not accept the old process.
     "src/analysis/maintenance/restart_plan.rs",
     "src/daemon/run/maintenance.rs",
-    "src/diagnosis/operations/restarts.rs",
+    "src/operations/restarts.rs",
     // An operation must begin and end with the same processes.
-    "src/diagnosis/operations/server_state.rs",
+    "src/operations/server_state.rs",
     // A file of `repair save` has counters, which are compared only within one process.
-    "src/diagnosis/operations/origin/counters.rs",
-    "src/diagnosis/operations/origin/losses.rs",
+    "src/operations/origin/counters.rs",
+    "src/operations/origin/losses.rs",
     // A restart begins another incident, and so another file of `repair rejoin`.
-    "src/diagnosis/operations/origin/incident.rs",
+    "src/operations/origin/incident.rs",
     "src/repair/earlier_file.rs",
 ];
 

@@ -3,11 +3,11 @@
 use itertools::Itertools;
 
 use super::Call;
-use crate::operations::holds::list_endangered_replicas;
-use crate::operations::topology::forget::list_remaining_replicas;
 use rce_cluster::model::cluster_view::Member;
 use rce_cluster::model::finding::{Finding, role};
 use rce_cluster::shard::{Presence, rank_replicas};
+use rce_operations::holds::list_endangered_replicas;
+use rce_operations::topology::forget::list_remaining_replicas;
 
 /// Assigns the roles for ending a hold of full syncs. The argument has the primaries that may have a hold. `repair release` refuses while a
 /// replica with keys waits for a sync, so such a replica gets `repair rejoin` instead.

@@ -3,8 +3,6 @@
 use std::collections::BTreeSet;
 
 use super::Call;
-use crate::operations::topology::assign::{list_replicas_with_keys, list_stray_replicas};
-use crate::operations::topology::promote::Request;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::finding::{Finding, role};
 use rce_cluster::model::hosts::find_host;
@@ -12,6 +10,8 @@ use rce_cluster::shard::Presence::{Connected, CutOff};
 use rce_cluster::shard::{
     Liveness, Votes, failover_candidates, find_liveness, find_root, find_winner, rank_replicas,
 };
+use rce_operations::topology::assign::{list_replicas_with_keys, list_stray_replicas};
+use rce_operations::topology::promote::Request;
 
 /// The request of a promotion with `--primary-is-gone`, as in the steps for a dead host.
 const GONE: Request = Request { is_gone: true, ..Request::PLAIN };

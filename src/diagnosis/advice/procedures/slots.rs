@@ -1,11 +1,11 @@
 //! The roles in the procedures that change slots, or that must precede such a change.
 
 use super::Call;
-use crate::operations::arguments::parse_slots;
-use crate::operations::routes::describe_unmovable_slot;
 use rce_cluster::model::cluster_view::Member;
 use rce_cluster::model::finding::{Finding, role};
 use rce_cluster::shard::{Presence, find_possible_owner, find_root, is_absent, list_replicas};
+use rce_operations::arguments::parse_slots;
+use rce_operations::routes::describe_unmovable_slot;
 
 /// Assigns the roles for waiting for the absent nodes in the argument. A slot owner that is down is only waited for, because its own
 /// finding decides whether it is started or replaced.

@@ -9,8 +9,8 @@ use crate::replicas::Replicas;
 use crate::session::Session;
 use rce_cluster::model::address::Target;
 use rce_cluster::model::slots::SlotSet;
-use rce_diagnosis::operations::routes::{Route, Routes};
-use rce_diagnosis::operations::server_state::Reliance;
+use rce_operations::routes::{Route, Routes};
+use rce_operations::server_state::Reliance;
 
 /// How long the end of a restore waits for the replicas. The wait is short, because a restore deletes nothing, so a replica that lags
 /// only causes a warning.

@@ -7,7 +7,7 @@ use crate::key_file::batch::{SavedKey, describe_vanished, quote_key};
 use crate::keys::owner::Outcome;
 use rce_cluster::model::formats::{format_keys, format_with_commas};
 use rce_cluster::model::plural::format_count_with;
-use rce_diagnosis::operations::decision::Refusal;
+use rce_operations::decision::Refusal;
 
 /// The outcomes so far.
 #[derive(Default)]

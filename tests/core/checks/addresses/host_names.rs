@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use rce_diagnosis::operations::node_selection::{NodeNames, select_nodes};
+use rce_operations::node_selection::{NodeNames, select_nodes};
 use rce_output::status::check_report::TextOptions;
 use rce_output::status::{ClusterStatus, render_cluster_page};
 

@@ -2,7 +2,7 @@
 
 use rce_cluster::model::node_snapshot::{KeyCount, NodeSnapshot};
 use rce_cluster::model::slots::SlotSet;
-use rce_diagnosis::operations::topology::promote::{self, Request};
+use rce_operations::topology::promote::{self, Request};
 
 use crate::checks::polls::{PollSequence, healthy, on_all};
 use crate::checks::timeline::{Timeline, failed, with_keys};

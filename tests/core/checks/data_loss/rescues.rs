@@ -5,7 +5,7 @@ mod decisions;
 mod offers;
 
 use rce_diagnosis::advice::find_marked_steps;
-use rce_diagnosis::operations::holds::check_release;
+use rce_operations::holds::check_release;
 
 use crate::checks::polls::on_all;
 use crate::checks::timeline::{Timeline, failed, restarted, with_keys};

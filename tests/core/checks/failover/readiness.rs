@@ -4,7 +4,7 @@ use rce_analysis::poll_result::AnalysisSettings;
 use rce_cluster::model::check_limits::Expect;
 use rce_cluster::model::cluster_nodes::FailureFlag;
 use rce_cluster::model::finding::EvidenceValue;
-use rce_diagnosis::operations::topology::set;
+use rce_operations::topology::set;
 
 use crate::checks::check_groups::NODE_CHECKS;
 use crate::checks::polls::{find_evidence, healthy, map, poll_all_with, poll_once, setup};

@@ -2,8 +2,8 @@
 
 use rce_analysis::maintenance::ok_to_stop::{Answer, StopSimulation};
 use rce_analysis::maintenance::restart_plan::plan_restart;
-use rce_diagnosis::operations::topology::promote::{self, Request};
-use rce_diagnosis::operations::topology::resync;
+use rce_operations::topology::promote::{self, Request};
+use rce_operations::topology::resync;
 
 use super::stream::LAG;
 use crate::checks::polls::healthy;

@@ -6,7 +6,7 @@ use std::time::Duration;
 use rce_analysis::maintenance::ok_to_stop::{Answer, answer};
 use rce_cluster::commands::CommandId;
 use rce_diagnosis::checks::CHECKS;
-use rce_diagnosis::operations::node_selection::NodeNames;
+use rce_operations::node_selection::NodeNames;
 
 use crate::checks::polls::{healthy, on_all};
 use crate::common::scenario::{Analyzer, CheckedPoll, analyze, analyze_second, evidence};

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use rce_cluster::model::cluster_nodes::FailureFlag;
-use rce_diagnosis::operations::topology::promote::{self, Method, Request};
+use rce_operations::topology::promote::{self, Method, Request};
 
 use crate::checks::polls::{healthy, on_all, poll_all, poll_once, poll_twice};
 use crate::common::scenario::{Analyzer, CheckedPoll, evidence};

@@ -3,7 +3,7 @@
 use proptest::prelude::*;
 use rce_analysis::maintenance::ok_to_stop::StopSimulation;
 use rce_cluster::model::cluster_nodes::FailureFlag;
-use rce_diagnosis::operations::topology::promote::{self, Request};
+use rce_operations::topology::promote::{self, Request};
 
 use crate::checks::timeline::with_keys;
 use crate::common::scenario::Analyzer;

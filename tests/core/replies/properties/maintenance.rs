@@ -10,7 +10,7 @@ use rce_analysis::maintenance::restart_plan::{RestartPlan, RestartStep, plan_res
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::address::AddressTranslator;
 use rce_cluster::model::cluster_nodes::FailureFlag;
-use rce_diagnosis::operations::node_selection::{NodeNames, select_nodes};
+use rce_operations::node_selection::{NodeNames, select_nodes};
 
 use super::config;
 use crate::common::analyzed_replies::analyze_replies;

@@ -1,6 +1,6 @@
 //! A restore is offered only while a copy may have writes that the cluster lacks.
 
-use rce_diagnosis::operations::rejoin::OutdatedCopy;
+use rce_operations::rejoin::OutdatedCopy;
 use rce_output::status;
 
 use super::{

@@ -1,10 +1,10 @@
 //! What the printed commands do to the servers of the model. Whether `repair` accepts a call is decided by its own code, from a new poll.
 
 use rce_cluster::model::cluster_view::ClusterView;
-use rce_diagnosis::operations::arguments::{Assign, Operation, Promote, Rejoin};
-use rce_diagnosis::operations::nodes::find_node;
-use rce_diagnosis::operations::rejoin::{list_endangered_nodes, list_possible_holders};
-use rce_diagnosis::operations::topology::promote::{self, Method};
+use rce_operations::arguments::{Assign, Operation, Promote, Rejoin};
+use rce_operations::nodes::find_node;
+use rce_operations::rejoin::{list_endangered_nodes, list_possible_holders};
+use rce_operations::topology::promote::{self, Method};
 
 use super::polls::{find_server, read_view, to_slots};
 use super::server::{Id, NAMES, RANGES, Server};

@@ -4,7 +4,7 @@ use rce_analysis::history::History;
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::finding::{Finding, Subject};
 use rce_diagnosis::advice::{MarkedStep, Reader};
-use rce_diagnosis::operations::arguments::Operation;
+use rce_operations::arguments::Operation;
 
 use super::commands::{Failure, run_plain, run_repair};
 use super::polls::{find_server, poll};

@@ -1,5 +1,5 @@
 //! The operations of `repair`: their arguments, and the decisions on which commands to send or why to refuse. The decisions are pure
-//! functions. The module `repair` carries them out.
+//! functions. The crate `repair` carries them out.
 
 pub mod arguments;
 pub mod decision;

@@ -45,7 +45,7 @@ pub(super) fn parse_path(text: &str) -> Result<PathBuf, String> {
 }
 
 /// Parses `0-5460,7000`.
-pub(crate) fn parse_slots(text: &str) -> Result<SlotSet, String> {
+pub fn parse_slots(text: &str) -> Result<SlotSet, String> {
     let ranges =
         text.split(',').map(|range| if is_slot_range(range) { parse_slot_range(range) } else { None });
     ranges.collect::<Option<_>>().ok_or_else(|| "wanted slots from 0 to 16383, as in 0-5460,7000".to_owned())

@@ -6,7 +6,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::Origin;
-use crate::operations::rejoin::links::ReplicaLink;
+use crate::rejoin::links::ReplicaLink;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::time::WallTime;
 

@@ -4,9 +4,9 @@
 use std::cmp::Ordering;
 
 use super::{Promotion, Request, Threat};
-use crate::operations::decision::OVERRIDE;
-use crate::operations::holds::describe_endangered_replica;
-use crate::operations::topology::plan::{Plan, Stop};
+use crate::decision::OVERRIDE;
+use crate::holds::describe_endangered_replica;
+use crate::topology::plan::{Plan, Stop};
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::formats::{format_keys, format_seconds};
 use rce_cluster::shard::{

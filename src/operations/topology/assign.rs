@@ -245,7 +245,7 @@ fn choose_heir(
 
 /// The replicas that have keys in a shard with neither slots nor a primary that replies. While such a replica exists, no other
 /// node gets slots.
-pub(crate) fn list_stray_replicas(view: &ClusterView) -> Vec<&Member> {
+pub fn list_stray_replicas(view: &ClusterView) -> Vec<&Member> {
     let is_stray = |replica: &&Member| {
         !replica.is_primary()
             && replica.keys().is_some_and(|keys| keys > 0)
@@ -263,7 +263,7 @@ fn require_no_stray_replica(view: &ClusterView) -> Result<(), Stop> {
 
 /// The direct and indirect replicas that may have the keys of an owner. While such a replica exists, the slots of the owner go to
 /// no other shard.
-pub(crate) fn list_replicas_with_keys<'a>(view: &'a ClusterView, owner: &Member) -> Vec<&'a Member> {
+pub fn list_replicas_with_keys<'a>(view: &'a ClusterView, owner: &Member) -> Vec<&'a Member> {
     let may_have_keys =
         |replica: &&Member| replica.keys().is_some_and(|keys| keys > 0) || replica.is_loading();
     list_replicas(view, owner).filter(may_have_keys).collect()

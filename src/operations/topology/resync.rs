@@ -100,7 +100,7 @@ pub fn write_forgets(view: &ClusterView, old: NodeId) -> Vec<NodeCommand> {
 }
 
 /// Succeeds if a primary can give its replica a full sync now.
-pub(crate) fn require_source(view: &ClusterView, node: &Member, primary: &Member) -> Result<(), Stop> {
+pub fn require_source(view: &ClusterView, node: &Member, primary: &Member) -> Result<(), Stop> {
     require_connected(view, primary)?;
     if !primary.owns_slots() || !is_serving(primary) {
         return Err(Stop::Refuse(format!("{primary} serves no slots now, so its replica keeps its keys.")));

@@ -79,7 +79,7 @@ fn is_separation(view: &ClusterView, forgotten: &[&Member], viewers: &[&Member])
 }
 
 /// The running replicas of a node. It cannot be forgotten until they have another primary.
-pub(crate) fn list_remaining_replicas<'a>(view: &'a ClusterView, node: &Member) -> Vec<&'a Member> {
+pub fn list_remaining_replicas<'a>(view: &'a ClusterView, node: &Member) -> Vec<&'a Member> {
     view.followers(node.id).filter(|replica| replica.is_up()).collect()
 }
 

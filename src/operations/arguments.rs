@@ -13,7 +13,7 @@ pub use keys::{CutAof, Hold, MoveOrphans, Rejoin, Release, Restore, Save, Saved}
 use rce_cluster::model::address::{SEPARATE_PORT, is_port};
 pub use topology::{Assign, CloseSlots, CopyFunctions, Forget, Meet, Promote, Resync, Set, Wait};
 use values::parse_node;
-pub(crate) use values::parse_slots;
+pub use values::parse_slots;
 
 /// Arguments of the command `repair`.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]

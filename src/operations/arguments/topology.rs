@@ -3,7 +3,7 @@
 use clap::Args;
 
 use super::values::{parse_node, parse_slots, parse_source};
-use crate::operations::topology::promote::Request;
+use crate::topology::promote::Request;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::slots::SlotSet;
 

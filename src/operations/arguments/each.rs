@@ -64,7 +64,7 @@ impl Repair {
     }
 
     /// Merges `calls` into one call with `--each`. Returns `None` unless they differ only in their nodes and files.
-    pub(crate) fn join(calls: &[Self]) -> Option<Self> {
+    pub fn join(calls: &[Self]) -> Option<Self> {
         let [first, _, ..] = calls else { return calls.first().cloned() };
         if !calls.iter().all(|call| call.can_join(first)) {
             return None;
@@ -78,7 +78,7 @@ impl Repair {
     }
 
     /// Whether one call with `--each` can stand for this call and `other`.
-    pub(crate) fn can_join(&self, other: &Self) -> bool {
+    pub fn can_join(&self, other: &Self) -> bool {
         let values = [self, other].map(|call| call.operation.list_varying()).concat();
         !values.is_empty()
             && values.iter().all(|value| !value.contains(SEPARATOR))

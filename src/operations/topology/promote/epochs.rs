@@ -4,8 +4,8 @@
 //! primary has the same epoch, the other nodes keep it as the owner of the slots. A replica does not report its own epoch, so the tie is
 //! visible only after the takeover.
 
-use crate::operations::topology::plan::{NodeCommand, Stop, find_replying};
-use crate::operations::topology::requirements::list_connected;
+use crate::topology::plan::{NodeCommand, Stop, find_replying};
+use crate::topology::requirements::list_connected;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::shard::{Liveness, find_liveness, is_claimant};
 

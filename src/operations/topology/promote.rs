@@ -4,9 +4,9 @@
 mod epochs;
 mod risks;
 
+use super::addresses::find_correcting_meeting;
 use super::plan::{Decision, NodeCommand, Plan, Stop, find_member, find_replying};
 use super::requirements::{require_agreement, require_connected, require_gone};
-use crate::checks::addresses::find_correcting_meeting;
 use epochs::{find_tied_primary, write_bumps};
 use rce_cluster::model::address::Address;
 use rce_cluster::model::cluster_nodes::NodeId;
@@ -54,7 +54,7 @@ impl Request {
     }
 
     /// The flags of the request as words, except for flags that name a node or belong to all operations.
-    pub(crate) fn to_flags(self) -> Vec<String> {
+    pub fn to_flags(self) -> Vec<String> {
         let flags = [
             ("--primary-is-gone", self.is_gone),
             ("--without-election", self.skips_election),
@@ -127,13 +127,8 @@ pub fn decide(view: &ClusterView, id: NodeId, request: &Request) -> Decision<Pro
     };
 
     // After a restart at a new address, the promoted node would send new clients to its old address. A `CLUSTER MEET` corrects that first.
-    if method == Method::Handover
-        && let Some((peer, address, bus_port)) = find_correcting_meeting(view, node)
-        && let Some(peer) = peer.replies_at()
-    {
-        commands.push(
-            NodeCommand::new(peer, "CLUSTER MEET").with(&address.host).with(address.port).with(bus_port),
-        );
+    if method == Method::Handover {
+        commands.extend(find_correcting_meeting(view, node));
     }
     commands.push(NodeCommand::new(target, line));
 

@@ -15,7 +15,7 @@ thread_local! {
 
 impl Repair {
     /// Reads a line that begins with `repair`; `None` if it is no valid call.
-    pub(crate) fn from_command_line(line: &str) -> Option<Self> {
+    pub fn from_command_line(line: &str) -> Option<Self> {
         let words = shlex::split(line)?;
         let matches = DEFINITION.with_borrow_mut(|definition| definition.try_get_matches_from_mut(words));
         Self::from_arg_matches(&matches.ok()?).ok()
