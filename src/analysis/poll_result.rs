@@ -250,7 +250,7 @@ pub fn analyze_snapshots(
 
     let context = Context::new(&view, &previous, &summary, limits, expect, *interval, other_clusters)
         .with_overrides(overrides);
-    let impact = context.cluster_impact();
+    let impact = checks::measure_cluster_impact(&context);
     let observed = find_problems(&context, overrides, impact.as_ref(), history);
 
     // Alerts are decided before the smoothing, so that their holds count exactly the polls that show a problem.

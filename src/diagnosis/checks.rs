@@ -44,6 +44,7 @@ pub use memory::compute_fragmentation_limit;
 pub use reachability::compute_gossip_limit;
 pub use replication::list_lag_limits;
 pub use results::client_failures::{assume_total_outage, measure_failures};
+pub use results::cluster_impact::measure_cluster_impact;
 pub use results::coverage::find_uncovered_slots;
 pub use results::evaluation::{CheckResult, evaluate_all};
 pub use results::groups::group_findings;

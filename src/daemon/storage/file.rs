@@ -48,9 +48,6 @@ pub enum FileError {
     /// The content cannot be used.
     #[error(transparent)]
     Content(#[from] StateError),
-    /// The state cannot be written as JSON. Callers can match it, but a save reports every failed write as `System`.
-    #[error("it cannot be serialised: {0}")]
-    Serialise(#[from] serde_json::Error),
     /// Reading or writing has not ended in time.
     #[error("the disk does not respond")]
     Hangs,

@@ -1,7 +1,7 @@
 //! Combines all checks into the outcome of one poll: the check results, the notes, and the effect on clients.
 
 pub(super) mod client_failures;
-mod cluster_impact;
+pub(super) mod cluster_impact;
 pub(super) mod coverage;
 pub(super) mod evaluation;
 pub(super) mod groups;

@@ -77,15 +77,11 @@ fn list_files(beginning: &str, matches: impl Fn(&SourceFile) -> bool) -> Vec<Str
 
 #[test]
 fn helpers_of_subjects_are_no_methods_of_the_context() {
-    // `Context::cluster_impact` is released.
     let files = list_files("src/", |file| {
         file.code.contains("implContext<") || file.code.contains("impl<'a>Context<")
     });
 
-    assert_eq!(
-        files,
-        ["src/diagnosis/checks/framework/context.rs", "src/diagnosis/checks/results/cluster_impact.rs"]
-    );
+    assert_eq!(files, ["src/diagnosis/checks/framework/context.rs"]);
 }
 
 #[test]

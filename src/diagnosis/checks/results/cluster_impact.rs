@@ -22,30 +22,28 @@ use rce_cluster::model::impact::{Effect, Impact};
 use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_trackers::requests::{RequestRates, divide};
 
-impl Context<'_> {
-    /// What clients notice in the whole cluster, by effect. `None` if too few nodes replied to tell: without a majority of the
-    /// voting primaries, faults are reported, but not their absence.
-    pub fn cluster_impact(&self) -> Option<[Impact; Effect::EXPORTED.len()]> {
-        if self.view.count_reachable() == 0 {
-            return None;
-        }
-
-        let uncovered =
-            SlotSet::union_of(find_uncovered_slots(self).into_iter().flatten().map(|(_, slots)| slots));
-        let (owners, replicas) = list_nodes(self);
-        let failing = uncovered.union(&join_slots(&owners, NodeService::Down));
-        let conflicts = self.history.slot_conflicts.lasting_for(self.limits.split_brain_polls as usize);
-        let conflicting =
-            SlotSet::union_of(conflicts.map(|(_, slots, _)| slots)).union(&find_duplicated_slots(self.view));
-        if failing.is_empty() && self.find_no_majority().is_some() {
-            return None;
-        }
-
-        Some(Effect::EXPORTED.map(|effect| match effect {
-            Effect::TwoPrimaries => measure_impact(self, effect, &conflicting),
-            _ => impact_with_failed_requests(self, &failing, &owners, &replicas),
-        }))
+/// Measures what clients notice in the whole cluster, by effect. Returns `None` if too few nodes replied to tell: without a majority of the
+/// voting primaries, faults are reported, but not their absence.
+pub fn measure_cluster_impact(context: &Context<'_>) -> Option<[Impact; Effect::EXPORTED.len()]> {
+    if context.view.count_reachable() == 0 {
+        return None;
     }
+
+    let uncovered =
+        SlotSet::union_of(find_uncovered_slots(context).into_iter().flatten().map(|(_, slots)| slots));
+    let (owners, replicas) = list_nodes(context);
+    let failing = uncovered.union(&join_slots(&owners, NodeService::Down));
+    let conflicts = context.history.slot_conflicts.lasting_for(context.limits.split_brain_polls as usize);
+    let conflicting =
+        SlotSet::union_of(conflicts.map(|(_, slots, _)| slots)).union(&find_duplicated_slots(context.view));
+    if failing.is_empty() && context.find_no_majority().is_some() {
+        return None;
+    }
+
+    Some(Effect::EXPORTED.map(|effect| match effect {
+        Effect::TwoPrimaries => measure_impact(context, effect, &conflicting),
+        _ => impact_with_failed_requests(context, &failing, &owners, &replicas),
+    }))
 }
 
 /// Returns the slots of the owners that are in the state `service`. A slot is left out if it has another owner that is running or only
