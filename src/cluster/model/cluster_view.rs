@@ -197,26 +197,40 @@ impl ClusterView {
         if !failed.is_primary() || failed.owns_slots() {
             return None;
         }
+
         let successors = self.cache.successors.get_or_init(|| self.list_successors());
-        self.members.get((*successors.get(self.index_of(failed.id)?)?)?)
+        let failed_index = self.index_of(failed.id)?;
+        let successor_index = successors.get(failed_index).copied().flatten()?;
+        self.members.get(successor_index)
     }
 
+    /// For each member, by its index: the index of the node that would be its successor if the member had failed.
     fn list_successors(&self) -> Vec<Option<usize>> {
-        let serving = self
-            .members
-            .iter()
-            .enumerate()
-            .filter(|(_, it)| it.owns_slots() && self.is_running(it) && !it.is_failed);
-        let latest =
-            serving.clone().filter(|(_, it)| it.was_promoted()).max_by_key(|(_, it)| it.config_epoch);
-        let by_shard = BTreeMap::from_iter(serving.rev().map(|(index, owner)| (&owner.shard, index)));
+        let mut owner_by_shard = BTreeMap::new();
+        let mut promoted = Vec::new();
+        for (index, member) in self.members.iter().enumerate() {
+            let is_serving = member.owns_slots() && self.is_running(member) && !member.is_failed;
+            if !is_serving {
+                continue;
+            }
 
-        let mut successors = Vec::with_capacity(self.members.len());
-        for failed in &self.members {
-            let guess = latest.filter(|(_, owner)| (1..owner.config_epoch).contains(&failed.config_epoch));
-            successors.push(by_shard.get(&failed.shard).copied().or(guess.map(|(index, _)| index)));
+            owner_by_shard.entry(&member.shard).or_insert(index);
+            if member.was_promoted() {
+                promoted.push(index);
+            }
         }
-        successors
+
+        let last_promoted = promoted.into_iter().max_by_key(|index| self.members[*index].config_epoch);
+        let guess_successor = |failed: &Member| {
+            let index = last_promoted?;
+            let has_older_epoch =
+                failed.config_epoch > 0 && failed.config_epoch < self.members[index].config_epoch;
+            has_older_epoch.then_some(index)
+        };
+
+        let find =
+            |failed: &Member| owner_by_shard.get(&failed.shard).copied().or_else(|| guess_successor(failed));
+        self.members.iter().map(find).collect()
     }
 
     /// The `slaveN` line about a replica in the INFO of its primary, found by the replica's announced address.
@@ -247,20 +261,22 @@ impl ClusterView {
     /// Formats a time of day for the summary of a finding, such as `03:14:58 UTC`. A relative time like "2 min ago" would be wrong in a
     /// notification that arrives late.
     pub fn format_time(&self, at: MonotonicTime) -> String {
-        format!("{} UTC", self.wall_clock.to_wall_time(at).to_date_and_time().1)
+        let (_, time_of_day) = self.wall_clock.to_wall_time(at).to_date_and_time();
+        format!("{time_of_day} UTC")
     }
 
     /// Chooses a member for a command that any node can run. It prefers a primary that replies, but falls back to a member that does
     /// not reply.
     pub fn any_replying_member(&self) -> Option<&Member> {
-        let reachable = self.members.iter().filter(|member| member.target.is_some());
-        reachable.min_by_key(|member| (!member.is_up(), member.is_failed, !member.is_primary()))
+        let with_address = self.members.iter().filter(|member| member.target.is_some());
+        with_address.min_by_key(|member| (!member.is_up(), member.is_failed, !member.is_primary()))
     }
 
     /// The index of the member with this id in `members`.
     pub fn index_of(&self, id: NodeId) -> Option<usize> {
         let position = self.by_id.binary_search_by_key(&id, |(id, _)| *id).ok()?;
-        Some(self.by_id[position].1)
+        let (_, index) = self.by_id[position];
+        Some(index)
     }
 
     /// The ids of all members, ascending.
@@ -363,19 +379,21 @@ impl ClusterView {
     /// half of the timeout; every ping is answered. The real number is smaller, because gossip also spreads pong times.
     pub fn max_bus_message_rate(&self, timeout: f64) -> f64 {
         let peers = self.members.len().saturating_sub(1) as f64;
-        2.0 * (1.0 + 2.0 * peers / timeout.max(0.001))
+        let half_timeout = timeout.max(0.001) / 2.0;
+        let pings = 1.0 + peers / half_timeout;
+        let pongs = pings;
+        pings + pongs
     }
 }
 
 /// Whether a replica has the new address of its primary in its node table, but still connects to another address for replication.
 pub fn calls_old_address(view: &ClusterView, replica: &Member, primary: &Member) -> bool {
-    let row = replica
-        .row_of(primary.id)
-        .filter(|row| !row.is_flagged() && !replica.is_disconnected_from(primary.id));
-    let Some((listed, called)) = row.and_then(|row| row.address.as_ref()).zip(replica.called_address())
-    else {
+    let Some(row) = replica.row_of(primary.id) else { return false };
+    if row.is_flagged() || replica.is_disconnected_from(primary.id) {
         return false;
-    };
+    }
+    let Some(listed) = &row.address else { return false };
+    let Some(called) = replica.called_address() else { return false };
 
     let are_ips = [&listed.host, &called.host].iter().all(|host| host.parse::<IpAddr>().is_ok());
     // With TLS, replication can use another port than the node table shows.

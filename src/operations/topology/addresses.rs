@@ -11,12 +11,13 @@ use rce_cluster::model::cluster_view::{
 /// The only member that does not reply and had the address `name`. Another server may have that address now.
 pub fn find_former_holder(view: &ClusterView, name: &str) -> Option<NodeId> {
     let target = parse_target(name)?;
-    let is_called = |replica: &Member| replica.called_address().map(Target::Tcp).as_ref() == Some(&target);
-    let mut holders = view.members.iter().filter(|member| match &member.target {
-        _ if member.is_up() => false,
+    let calls_target = |replica: &Member| replica.called_address().map(Target::Tcp).as_ref() == Some(&target);
+    let had_address = |member: &Member| match &member.target {
         Some(own) => *own == target,
-        None => view.followers(member.id).any(is_called),
-    });
+        None => view.followers(member.id).any(calls_target),
+    };
+
+    let mut holders = view.members.iter().filter(|member| !member.is_up() && had_address(member));
     let first = holders.next()?;
     if holders.next().is_some() {
         return None;

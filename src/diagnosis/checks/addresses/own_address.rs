@@ -14,33 +14,37 @@ use rce_cluster::model::impact::Impact;
 /// The code of the note, and of the risk in the answer of `ok-to-stop`.
 pub const OWN_ADDRESS_DIFFERS: &str = "own_address_differs";
 
-/// Decides whether the address in a node's own row is certainly wrong. Returns the reason as a value for the evidence and as a phrase
-/// for the summary, or `None` if the address may be that of a second network.
-fn judge(
-    context: &Context<'_>,
-    member: &Member,
-    difference: &AddressDifference<'_>,
-) -> Option<(&'static str, &'static str)> {
+/// Why the address in a node's own row is certainly wrong.
+struct Proof {
+    /// The value for the evidence.
+    kind: &'static str,
+    /// What the address is, as a phrase for the details.
+    phrase: &'static str,
+}
+
+/// Finds the proof that a node's own address is wrong. Returns `None` if the address may be that of a second network.
+fn find_proof(context: &Context<'_>, member: &Member, difference: &AddressDifference<'_>) -> Option<Proof> {
     let AddressDifference { own, at_peer, .. } = *difference;
     let mut others = context.view.members.iter().filter(|other| other.id != member.id && other.is_up());
     if is_loopback(&own.host) && !is_loopback(&at_peer.host) {
-        Some(("loopback", "a loopback address"))
+        Some(Proof { kind: "loopback", phrase: "a loopback address" })
     } else if !context.view.is_pasted && others.any(|other| other.announced_address.as_ref() == Some(own)) {
-        Some(("other_node", "the address of another node"))
+        Some(Proof { kind: "other_node", phrase: "the address of another node" })
     } else {
-        has_old_address(context, member.id).then_some(("before_restart", "its address before its restart"))
+        has_old_address(context, member.id)
+            .then_some(Proof { kind: "before_restart", phrase: "its address before its restart" })
     }
 }
 
 /// The finding for an owner of slots whose own address is certainly wrong.
 pub(super) fn find_wrong_own_address(context: &Context<'_>, owner: &Member) -> Option<Finding> {
     let difference = find_address_difference(context.view, owner)?;
-    let (kind, what) = judge(context, owner, &difference)?;
+    let Proof { kind, phrase } = find_proof(context, owner, &difference)?;
     let AddressDifference { own, peer, at_peer, bus_port } = difference;
 
     let headline = format!("Address lost: the primary at {at_peer} calls itself {own}.");
     let details = format!(
-        "That is {what}. Clients that get their slot map from this node look for its {} at the wrong address.",
+        "That is {phrase}. Clients that get their slot map from this node look for its {} at the wrong address.",
         format_count(owner.slots.len(), "slot")
     );
 
