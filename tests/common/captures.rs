@@ -7,38 +7,9 @@ use std::sync::LazyLock;
 use rce_cluster::commands::Replies;
 use rce_polling::capture;
 
-static RECORDED: LazyLock<PathBuf> =
-    LazyLock::new(|| unpack(include_bytes!("../data/captures/recorded.tar.xz")));
+use super::archives::unpack;
 
-/// Unpacks an archive into the target directory. The directory is named by the hash of the archive, so that all test
-/// programs share one copy. The rename makes the complete directory appear at once.
-fn unpack(archive: &[u8]) -> PathBuf {
-    let home = Path::new(env!("CARGO_TARGET_TMPDIR"));
-    let place = home.join(format!("captures-{:016x}", hash_fnv1a(archive)));
-
-    if !place.exists() {
-        let fresh = tempfile::tempdir_in(home).unwrap();
-        tar::Archive::new(lzma_rust2::XzReader::new(archive, false)).unpack(fresh.path()).unwrap();
-        // Another test binary may have been faster: then its copy is used.
-        let renamed = fs::rename(fresh.path(), &place);
-        if renamed.is_err() {
-            assert!(place.exists(), "cannot move the unpacked captures to {}", place.display());
-        }
-    }
-
-    place
-}
-
-fn hash_fnv1a(bytes: &[u8]) -> u64 {
-    const OFFSET_BASIS: u64 = 0xcbf2_9ce4_8422_2325;
-    const PRIME: u64 = 0x100_0000_01b3;
-
-    let mut hash = OFFSET_BASIS;
-    for byte in bytes {
-        hash = (hash ^ u64::from(*byte)).wrapping_mul(PRIME);
-    }
-    hash
-}
+static RECORDED: LazyLock<PathBuf> = LazyLock::new(|| unpack("tests/data/captures/recorded.tar.xz"));
 
 /// One recorded state of a cluster.
 pub(crate) struct State {
@@ -86,7 +57,7 @@ pub(crate) fn state(server: &str, name: &str) -> State {
 
 /// The directory of each simulated state, by its name, with the captures of its polls in order.
 pub(crate) fn simulated_states() -> Vec<(String, PathBuf, Vec<PathBuf>)> {
-    let states = folders(&unpack(include_bytes!("../data/captures/simulated.tar.xz")));
+    let states = folders(&unpack("tests/data/captures/simulated.tar.xz"));
     states.iter().map(|dir| (name(dir), dir.clone(), folders(dir))).collect()
 }
 

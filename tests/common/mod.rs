@@ -2,6 +2,7 @@
 
 pub(crate) mod analyzed_replies;
 pub(crate) mod application;
+pub(crate) mod archives;
 pub(crate) mod authority;
 pub(crate) mod browser;
 pub(crate) mod captures;
@@ -25,6 +26,7 @@ pub(crate) mod prometheus;
 pub(crate) mod real_servers;
 pub(crate) mod recommended_commands;
 pub(crate) mod recorded_nodes;
+pub(crate) mod released;
 pub(crate) mod resp;
 pub(crate) mod samples;
 pub(crate) mod scenario;

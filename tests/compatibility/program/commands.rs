@@ -54,7 +54,7 @@ fn serve_without(cluster: Cluster, failed: &str) -> Served {
     served
 }
 
-/// Runs command lines in a copy of a version's directory. Returns the exit code and the JSON report of each.
+/// Runs command lines in a copy of a version's stored data. Returns the exit code and the JSON report of each.
 fn run(version: &Path, lines: &[String]) -> BTreeMap<String, Json> {
     let directory = directory_with_certificates(version);
     symlink(version.join("capture"), directory.path("capture")).unwrap();
@@ -129,11 +129,11 @@ fn facts_of_runs(runs: &BTreeMap<String, Json>) -> BTreeSet<String> {
 
 #[test]
 fn released_commands_have_the_same_exit_codes_and_reports() {
-    let version = previous_release();
-    let file = version.join("commands.json");
+    let stored = released().pop().unwrap();
+    let file = previous_release().join("commands.json");
     let released: BTreeMap<String, Json> = serde_json::from_value(read_json(&file)).unwrap();
 
-    let now = run(&version, &released.keys().cloned().collect::<Vec<_>>());
+    let now = run(&stored, &released.keys().cloned().collect::<Vec<_>>());
 
     assert_kept(&file, &facts_of_runs(&released), &facts_of_runs(&now));
 }
@@ -153,13 +153,13 @@ fn released_captures_show_their_lost_shard() {
     }
 }
 
-pub(super) fn write(directory: &Path) {
+pub(super) fn write(interfaces: &Path, stored: &Path) {
     let lost = serve_without(Cluster::healthy(3, 0), "m3");
     let capture = ["capture", &lost.seed("m1"), "--anonymise", "--out"];
-    let status = program().args(capture).arg(directory.join("capture")).status().unwrap();
+    let status = program().args(capture).arg(stored.join("capture")).status().unwrap();
     assert!(status.success());
 
-    let runs = run(directory, &COMMAND_LINES.map(str::to_owned));
+    let runs = run(stored, &COMMAND_LINES.map(str::to_owned));
     let json = serde_json::to_value(runs).unwrap();
-    fs::write(directory.join("commands.json"), format!("{json:#}\n")).unwrap();
+    fs::write(interfaces.join("commands.json"), format!("{json:#}\n")).unwrap();
 }

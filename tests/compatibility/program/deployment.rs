@@ -91,12 +91,12 @@ fn chart_renders_with_released_values() {
     }
 }
 
-pub(super) fn write(directory: &Path) {
+pub(super) fn write(interfaces: &Path, stored: &Path) {
     let facts: String = facts().iter().map(|fact| format!("{fact}\n")).collect();
-    fs::write(directory.join("deploy.txt"), facts).unwrap();
+    fs::write(interfaces.join("deploy.txt"), facts).unwrap();
 
-    fs::create_dir(directory.join("overlay")).unwrap();
-    fs::write(directory.join("overlay/kustomization.yaml"), OVERLAY).unwrap();
+    fs::create_dir(interfaces.join("overlay")).unwrap();
+    fs::write(interfaces.join("overlay/kustomization.yaml"), OVERLAY).unwrap();
 
-    fs::copy(Path::new(CHART).join("values.yaml"), directory.join("values.yaml")).unwrap();
+    fs::copy(Path::new(CHART).join("values.yaml"), stored.join("values.yaml")).unwrap();
 }

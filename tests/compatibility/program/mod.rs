@@ -1,7 +1,9 @@
 //! Tests that the stored data of every released version opens, and that the interfaces of the previous one stay.
 //!
-//! `scripts/release` writes the directory `tests/released/VERSION`, and nobody edits its files later: not by hand, and not by
-//! `UPDATE=1`. The tests turn such a file, and what this program does, into facts: one line of text each, such as the name of a flag.
+//! `scripts/release` writes the stored data into `tests/released/VERSION.tar.xz`, and the interfaces into the directory
+//! `tests/released/VERSION`. Nobody edits these files later: not by hand, and not by `UPDATE=1`.
+//!
+//! The tests turn such a file, and what this program does, into facts: one line of text each, such as the name of a flag.
 //! They fail if a released fact is missing now. If a released result was wrong, the test has a named exception for it, with the reason.
 //!
 //! | stored data, of every version | content |
@@ -38,6 +40,7 @@ mod findings;
 mod flags;
 mod http;
 mod log_messages;
+mod saved_keys;
 mod settings;
 
 use std::collections::BTreeSet;
@@ -46,34 +49,16 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value as Json;
 
-/// The files and folders of a version that hold stored data. All others describe its interfaces.
-const STORED_DATA: [&str; 9] = [
-    "capture",
-    "config.yaml",
-    "configuration.json",
-    "environment",
-    "keys.resp",
-    "settings.json",
-    "state",
-    "values.yaml",
-    "web.yml",
-];
+use crate::common::released::{list_releases, unpack_release};
 
-/// The directory of each released version, oldest first.
+/// The directory with the stored data of each released version, oldest first.
 fn released() -> Vec<PathBuf> {
-    let entries = fs::read_dir(home()).unwrap().map(|entry| entry.unwrap().path());
-    let mut versions: Vec<_> = entries.filter(|path| path.is_dir()).collect();
-    assert!(!versions.is_empty());
-
-    versions.sort_by_key(|version| {
-        Vec::from_iter(version_number(version).split('.').map(|part| part.parse::<u32>().unwrap()))
-    });
-    versions
+    list_releases().iter().map(|version| unpack_release(version)).collect()
 }
 
-/// The directory of the newest released version.
+/// The directory with the interfaces of the newest released version.
 fn previous_release() -> PathBuf {
-    released().pop().unwrap()
+    home().join(list_releases().pop().unwrap())
 }
 
 fn home() -> PathBuf {
@@ -132,39 +117,32 @@ fn type_name(value: &Json) -> String {
     name.to_owned()
 }
 
-fn remove_interfaces(version: &Path) {
-    for entry in fs::read_dir(version).unwrap() {
-        let path = entry.unwrap().path();
-        if STORED_DATA.iter().any(|name| path.ends_with(name)) {
-            continue;
-        }
-
-        if path.is_dir() {
-            fs::remove_dir_all(path).unwrap();
-        } else {
-            fs::remove_file(path).unwrap();
-        }
-    }
-}
-
-/// Writes the directory of this version, and removes the interfaces of the previous one. `scripts/release` runs it.
+/// Writes the directory of this version, and removes that of the previous one. `scripts/release` runs it, and then packs the
+/// folder `stored`.
 #[test]
 #[ignore = "writes tests/released/VERSION, once for each version"]
 fn write_directory_of_this_version() {
-    let version = home().join(env!("CARGO_PKG_VERSION"));
-    assert!(!version.exists(), "{} exists: released versions never change", version.display());
+    let number = env!("CARGO_PKG_VERSION");
+    let is_released = list_releases().iter().any(|released| released == number);
+    assert!(!is_released, "{number} is released: released versions never change");
+    let version = home().join(number);
+    assert!(!version.exists(), "{} is left from a release that failed", version.display());
 
     let previous = previous_release();
 
     // The directory gets the name of the version only when it is complete.
     let new = tempfile::tempdir_in(home()).unwrap();
-    configuration::write(new.path());
-    settings::write(new.path());
+    let stored = new.path().join("stored");
+    fs::create_dir(&stored).unwrap();
+
+    configuration::write(&stored);
+    settings::write(&stored);
+    saved_keys::write(&stored);
     findings::write(new.path());
-    commands::write(new.path());
+    commands::write(new.path(), &stored);
     http::write(new.path());
     alerts::write(new.path());
-    deployment::write(new.path());
+    deployment::write(new.path(), &stored);
     flags::write(new.path());
     log_messages::write(new.path());
 
@@ -175,5 +153,5 @@ fn write_directory_of_this_version() {
     }
 
     fs::rename(new.keep(), version).unwrap();
-    remove_interfaces(&previous);
+    fs::remove_dir_all(previous).unwrap();
 }

@@ -14,6 +14,7 @@ use rce_cluster::model::time::WallClock;
 use serde_json::Value as Json;
 
 use super::timeline::{Timeline, failed, restarted, with_keys};
+use crate::common::released::unpack_release;
 use crate::common::scenario::{CheckedPoll, evidence};
 use crate::common::simulated_cluster::{Cluster, START, Server};
 
@@ -164,7 +165,7 @@ fn exporter_goes_on_with_a_file_of_format_1() {
 
 #[test]
 fn exporter_goes_on_with_a_file_of_version_0_4_0() {
-    let file = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/0.4.0/state/incidents.json");
+    let file = unpack_release("0.4.0").join("state/incidents.json");
     let state = SavedState::from_bytes(&std::fs::read(file).unwrap(), WallClock::default()).unwrap();
 
     assert_goes_on_after_incidents(state);

@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use super::chart::{CHART, find, render};
 use super::rendered::{parse_objects, validate};
 use super::{absolute, as_text, at, list, run};
+use crate::common::released::unpack_release;
 use crate::common::tools::helm;
 
 fn render_with(helm: &str, chart: &str, values: &str) -> String {
@@ -84,7 +85,7 @@ fn defaults_of_a_released_chart_give_the_same_objects() {
     let copy = folder.path().join("chart");
     let old = copy.to_str().unwrap();
     run("cp", &["-rL", CHART, old]);
-    fs::copy(absolute("tests/released/0.2.0/values.yaml"), copy.join("values.yaml")).unwrap();
+    fs::copy(unpack_release("0.2.0").join("values.yaml"), copy.join("values.yaml")).unwrap();
 
     for values in ["--set=replicaCount=1", "--set=replicaCount=2", "--set=shardCount=2"] {
         let text = render(&helm, old, &[values]);

@@ -2,6 +2,7 @@
 
 use super::harness::{Client, Fault, Operator, await_info, boot, count_keys, write_keys};
 use crate::common::real_servers::{Cluster, await_that, set};
+use crate::common::released::unpack_release;
 
 #[test]
 fn files_of_all_shards_go_into_a_rebuilt_cluster() {
@@ -78,7 +79,7 @@ fn save_takes_its_name_after_restarts_unless_the_keys_are_lost() {
     await_that("the replica has the keys", || count_keys(&cluster, replica) == 10);
     await_info(&cluster, replica, "master_link_status", "up");
 
-    let released = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/0.6.0/keys.resp");
+    let released = unpack_release("0.6.0").join("keys.resp");
     std::fs::copy(released, operator.path("primary")).unwrap();
     let save = format!("save --each {node},{replica} primary,replica --yes");
     operator.run(&save).expect(0, "kept as primary.earlier-");

@@ -10,6 +10,7 @@ use super::harness::{
     Client, Operator, boot, count_keys, has_databases, limit_memory, list_errors, write_keys,
 };
 use crate::common::real_servers::{Cluster, Standalone, cli, cli_program};
+use crate::common::released::{list_releases, unpack_release};
 
 const RELEASED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/keys-1.resp");
 
@@ -186,7 +187,7 @@ fn released_file_with_the_memory_of_its_keys_is_restored_where_they_fit() {
 fn file_of_version_0_6_0_is_restored_into_any_cluster() {
     skip_without_server!();
     let cluster = boot(Cluster::of(3, 0));
-    let file = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/0.6.0/keys.resp");
+    let file = unpack_release("0.6.0").join("keys.resp").display().to_string();
     write_keys(&cluster, cluster.primary(0), "b", "own", 10);
 
     let restored = Operator::new().run(&format!("restore {file} {} --yes", cluster.primary(0)));
@@ -199,9 +200,12 @@ fn file_of_version_0_6_0_is_restored_into_any_cluster() {
 #[test]
 fn released_files_with_an_origin_are_restored_into_an_empty_cluster() {
     skip_without_server!();
-    for version in ["0.7.0", "0.8.0", "0.9.0", "0.10.0", "0.11.0", "0.12.0"] {
+    let releases = list_releases();
+    let first_with_origin = releases.iter().position(|version| version == "0.7.0").unwrap();
+
+    for version in &releases[first_with_origin..] {
         let cluster = boot(Cluster::of(3, 0));
-        let file = format!("{}/tests/released/{version}/keys.resp", env!("CARGO_MANIFEST_DIR"));
+        let file = unpack_release(version).join("keys.resp").display().to_string();
 
         let restored = Operator::new().run(&format!("restore {file} {} --yes", cluster.primary(0)));
         restored.expect(0, "4 keys restored, 1 function library loaded.");

@@ -2,6 +2,7 @@
 
 use super::harness::{Client, Fault, Operator, await_info, boot, count_keys, cut_link, write_keys};
 use crate::common::real_servers::{Cluster, Standalone, await_that};
+use crate::common::released::unpack_release;
 
 const NOTHING_LOST: &str = "Restore only to undo deletes or evictions.";
 
@@ -175,7 +176,7 @@ fn dry_run_counts_the_keys_that_the_cluster_lacks() {
 }
 
 fn find_released_file(version: &str) -> String {
-    format!("{}/tests/released/{version}/keys.resp", env!("CARGO_MANIFEST_DIR"))
+    unpack_release(version).join("keys.resp").display().to_string()
 }
 
 /// Scripts for version 0.9.0 rely on such a restore.

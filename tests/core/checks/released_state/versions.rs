@@ -12,16 +12,13 @@ use serde_json::Value as Json;
 use super::format::list_format;
 use super::samples::save_samples;
 use super::{assert_every_value_is_read, is_ignored, seeds};
+use crate::common::released::{list_releases, unpack_release};
 
 const FORMAT: &str = "format.txt";
 
-fn home() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released")
-}
-
 /// The directory `state` of each released version that writes state files.
 fn list_directories() -> Vec<PathBuf> {
-    let directories = fs::read_dir(home()).unwrap().map(|entry| entry.unwrap().path().join("state"));
+    let directories = list_releases().into_iter().map(|version| unpack_release(&version).join("state"));
     let directories = Vec::from_iter(directories.filter(|directory| directory.exists()));
     assert!(!directories.is_empty());
     directories
@@ -111,11 +108,13 @@ fn every_released_format_is_read() {
     }
 }
 
-/// Adds the samples and the format to the directory of this version. `scripts/release` runs it.
+/// Adds the samples and the format to the stored data of this version. `scripts/release` runs it before it packs that data.
 #[test]
-#[ignore = "writes tests/released/VERSION/state, once for each version"]
+#[ignore = "writes tests/released/VERSION/stored/state, once for each version"]
 fn write_states_of_this_version() {
-    let directory = home().join(env!("CARGO_PKG_VERSION")).join("state");
+    let version =
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released").join(env!("CARGO_PKG_VERSION"));
+    let directory = version.join("stored/state");
     let samples = save_samples();
     let format = list_format(None);
 
