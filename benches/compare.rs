@@ -10,17 +10,7 @@
     reason = "measures time, and an environment variable chooses the program"
 )]
 
-#[path = "../tests/common"]
-mod common {
-    pub(crate) mod healthy_settings;
-    pub(crate) mod ports;
-    pub(crate) mod process_usage;
-    #[allow(dead_code, unreachable_pub, reason = "the tests use more of it")]
-    pub(crate) mod real_servers;
-    pub(crate) mod resp;
-    pub(crate) mod simulated_cluster;
-    pub(crate) mod simulated_servers;
-}
+extern crate common;
 
 #[path = "measure"]
 #[allow(dead_code, reason = "each benchmark uses its part")]

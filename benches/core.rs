@@ -5,12 +5,6 @@
 //! time per series is printed last.
 #![allow(clippy::unwrap_used, reason = "a benchmark fails by panicking")]
 
-#[path = "../tests/common"]
-mod common {
-    pub(crate) mod healthy_settings;
-    pub(crate) mod simulated_cluster;
-}
-
 use std::fmt::Write;
 use std::sync::Arc;
 use std::time::{Duration, Instant};

@@ -11,13 +11,7 @@
     reason = "measures time, and an environment variable chooses the server"
 )]
 
-#[path = "../tests/common"]
-mod common {
-    pub(crate) mod ports;
-    pub(crate) mod process_usage;
-    #[allow(dead_code, unreachable_pub, reason = "the tests use more of it")]
-    pub(crate) mod real_servers;
-}
+extern crate common;
 
 #[path = "measure"]
 #[allow(dead_code, reason = "each bench uses its part")]

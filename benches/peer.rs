@@ -20,13 +20,7 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, reason = "a benchmark fails by panicking")]
 #![allow(clippy::disallowed_methods, reason = "measures time, and environment variables choose the programs")]
 
-#[path = "../tests/common"]
-mod common {
-    pub(crate) mod ports;
-    pub(crate) mod process_usage;
-    #[allow(dead_code, unreachable_pub, reason = "the tests use more of it")]
-    pub(crate) mod real_servers;
-}
+extern crate common;
 
 #[path = "measure"]
 #[allow(dead_code, reason = "each benchmark uses its part")]

@@ -9,12 +9,6 @@
     reason = "a benchmark measures time, prints it, and fails by panicking"
 )]
 
-#[path = "../tests/common"]
-mod common {
-    pub(crate) mod healthy_settings;
-    pub(crate) mod simulated_cluster;
-}
-
 use std::hint::black_box;
 use std::time::{Duration, Instant};
 

@@ -14,11 +14,11 @@ use super::samples::Samples;
 use super::scenario::transcript;
 
 /// Cluster name in the results.
-pub(crate) const CLUSTER: &str = "recorded";
+pub const CLUSTER: &str = "recorded";
 
 /// The result of the last of `polls` polls that all receive these replies. The first poll begins when the first node was
 /// queried.
-pub(crate) fn analyze_replies(replies: &[Replies], naming: AddressTranslator, polls: u32) -> Arc<PollResult> {
+pub fn analyze_replies(replies: &[Replies], naming: AddressTranslator, polls: u32) -> Arc<PollResult> {
     let interval = Duration::from_secs(5);
     let setup =
         AnalysisSettings { cluster: Arc::from(CLUSTER), naming, interval, ..AnalysisSettings::default() };
@@ -37,17 +37,17 @@ pub(crate) fn analyze_replies(replies: &[Replies], naming: AddressTranslator, po
 }
 
 /// The exposition of a fresh result in text format 0.0.4.
-pub(crate) fn exposition(result: &Arc<PollResult>) -> String {
+pub fn exposition(result: &Arc<PollResult>) -> String {
     metrics::encode(&[Arc::clone(result)], result.view.polled_at, ExpositionFormat::PrometheusText)
 }
 
 /// The parsed samples of the exposition; fails on invalid text and on duplicate series.
-pub(crate) fn samples(result: &Arc<PollResult>) -> Samples {
+pub fn samples(result: &Arc<PollResult>) -> Samples {
     Samples::parse(&exposition(result)).unwrap_or_else(|error| panic!("{error}"))
 }
 
 /// The exposition after two polls with these replies. Also checks that both reports contain every finding.
-pub(crate) fn exposition_of(replies: &[Replies]) -> String {
+pub fn exposition_of(replies: &[Replies]) -> String {
     let result = analyze_replies(replies, AddressTranslator::default(), 2);
 
     let json = check_report::render_json(std::iter::once(&*result)).to_string();

@@ -6,7 +6,7 @@ use std::thread::{JoinHandle, sleep, spawn};
 use std::time::Duration;
 
 /// A running client, which stops when dropped.
-pub(crate) struct Application {
+pub struct Application {
     is_stopped: Arc<AtomicBool>,
     thread: Option<JoinHandle<()>>,
 }
@@ -14,7 +14,7 @@ pub(crate) struct Application {
 impl Application {
     /// Sends the commands about 30 times a second, and connects again after `QUIT` or a lost connection. `node` is an address,
     /// which `user:password@` may precede.
-    pub(crate) fn start(node: &str, commands: &[&[&str]]) -> Self {
+    pub fn start(node: &str, commands: &[&[&str]]) -> Self {
         let client = redis::Client::open(format!("redis://{node}")).expect("an address");
         let commands =
             Vec::from_iter(commands.iter().map(|words| redis::cmd(words[0]).arg(&words[1..]).clone()));

@@ -3,19 +3,22 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use super::paths::{repository_root, target_directory};
+
 /// Unpacks an archive of the repository into the target directory, and returns the directory with its files.
 ///
 /// That directory is named by the hash of the archive, so that all test programs share one copy.
-pub(crate) fn unpack(path: &str) -> PathBuf {
-    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join(path);
+pub fn unpack(path: &str) -> PathBuf {
+    let file = repository_root().join(path);
     let archive = fs::read(file).unwrap_or_else(|error| panic!("{path}: {error}"));
-    let home = Path::new(env!("CARGO_TARGET_TMPDIR"));
+    let home = target_directory().join("tmp");
     let place = home.join(format!("unpacked-{:016x}", hash_fnv1a(&archive)));
     if place.exists() {
         return place;
     }
 
-    let fresh = tempfile::tempdir_in(home).unwrap();
+    fs::create_dir_all(&home).unwrap();
+    let fresh = tempfile::tempdir_in(&home).unwrap();
     extract(&archive, fresh.path()).unwrap_or_else(|error| panic!("cannot unpack {path}: {error:?}"));
 
     // The rename makes the complete directory appear at once. If another test was faster, its copy is used.

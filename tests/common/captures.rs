@@ -12,20 +12,20 @@ use super::archives::unpack;
 static RECORDED: LazyLock<PathBuf> = LazyLock::new(|| unpack("tests/data/captures/recorded.tar.xz"));
 
 /// One recorded state of a cluster.
-pub(crate) struct State {
+pub struct State {
     /// `redis-7.0.15`, `valkey-9.1.2`, …
-    pub(crate) server: String,
+    pub server: String,
     /// `healthy`, `split_brain_active`, …
-    pub(crate) name: String,
+    pub name: String,
     /// Facts about the state, from `_truth.json`: what a correct result has to contain.
-    pub(crate) truth: serde_json::Value,
+    pub truth: serde_json::Value,
     /// The directory of the capture.
-    pub(crate) dir: PathBuf,
+    pub dir: PathBuf,
 }
 
 impl State {
     /// Replies of every node, by its name: m1 m2 m3, r1 r2 r3, x1.
-    pub(crate) fn nodes(&self) -> Vec<(String, Replies)> {
+    pub fn nodes(&self) -> Vec<(String, Replies)> {
         capture::read(&self.dir).unwrap_or_else(|error| panic!("{self}: {error}"))
     }
 }
@@ -37,7 +37,7 @@ impl std::fmt::Display for State {
 }
 
 /// All recorded states, by server and name.
-pub(crate) fn states() -> Vec<State> {
+pub fn states() -> Vec<State> {
     let mut states = Vec::new();
     for server in folders(&RECORDED) {
         for dir in folders(&server).into_iter().filter(|dir| name(dir) != "errors") {
@@ -50,19 +50,19 @@ pub(crate) fn states() -> Vec<State> {
 }
 
 /// One recorded state.
-pub(crate) fn state(server: &str, name: &str) -> State {
+pub fn state(server: &str, name: &str) -> State {
     let found = states().into_iter().find(|state| state.server == server && state.name == name);
     found.unwrap_or_else(|| panic!("no recorded state {server}/{name}"))
 }
 
 /// The directory of each simulated state, by its name, with the captures of its polls in order.
-pub(crate) fn simulated_states() -> Vec<(String, PathBuf, Vec<PathBuf>)> {
+pub fn simulated_states() -> Vec<(String, PathBuf, Vec<PathBuf>)> {
     let states = folders(&unpack("tests/data/captures/simulated.tar.xz"));
     states.iter().map(|dir| (name(dir), dir.clone(), folders(dir))).collect()
 }
 
 /// Recorded error replies: server, situation, bytes.
-pub(crate) fn errors() -> Vec<(String, String, Vec<u8>)> {
+pub fn errors() -> Vec<(String, String, Vec<u8>)> {
     let mut errors = Vec::new();
     for server in folders(&RECORDED) {
         let Ok(files) = fs::read_dir(server.join("errors")) else { continue };

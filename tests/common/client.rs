@@ -8,28 +8,28 @@ use std::time::Duration;
 const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A client of one server.
-pub(crate) struct Client {
+pub struct Client {
     address: String,
     connection: Option<BufReader<TcpStream>>,
 }
 
 /// A complete response.
 #[derive(Default)]
-pub(crate) struct Response {
+pub struct Response {
     /// Status code.
-    pub(crate) code: u16,
+    pub code: u16,
     /// Body as received, compressed or not.
-    pub(crate) body: Vec<u8>,
+    pub body: Vec<u8>,
 }
 
 impl Client {
     /// A client of the server at `host:port`. It connects for the first request.
-    pub(crate) fn new(address: &str) -> Self {
+    pub fn new(address: &str) -> Self {
         Self { address: address.to_owned(), connection: None }
     }
 
     /// Sends a GET on the persistent connection. If the server has closed the connection, connects again, once.
-    pub(crate) fn get(&mut self, path: &str, headers: &str) -> Result<Response> {
+    pub fn get(&mut self, path: &str, headers: &str) -> Result<Response> {
         let request = self.request(path, headers);
         if let Some(connection) = self.connection.take()
             && let Ok(response) = self.send(connection, &request)
@@ -42,7 +42,7 @@ impl Client {
     }
 
     /// Sends a GET on a new connection.
-    pub(crate) fn get_once(&self, path: &str, headers: &str) -> Result<Response> {
+    pub fn get_once(&self, path: &str, headers: &str) -> Result<Response> {
         let request = self.request(path, &format!("{headers}Connection: close\r\n"));
         send(&mut self.connect()?, &request)
     }

@@ -5,36 +5,36 @@ use rce_polling::config::PREFIX;
 
 /// One key of the configuration.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct ConfigKey {
+pub struct ConfigKey {
     /// Path of the key: `poll.interval`. The path of a cluster's setting begins with `defaults.`.
-    pub(crate) path: String,
+    pub path: String,
     /// The default as it is written; `None` if the key has none.
-    pub(crate) default: Option<String>,
+    pub default: Option<String>,
     /// An example for a key without default.
-    pub(crate) example: Option<String>,
+    pub example: Option<String>,
     /// The comment above the key, without the names of checks at its beginning.
-    pub(crate) meaning: String,
+    pub meaning: String,
     /// The checks that use a threshold.
-    pub(crate) checks: Vec<&'static str>,
+    pub checks: Vec<&'static str>,
 }
 
 impl ConfigKey {
     /// The environment variable that sets the key; `None` for keys that contain other keys.
-    pub(crate) fn variable(&self) -> Option<String> {
+    pub fn variable(&self) -> Option<String> {
         self.default.as_ref().or(self.example.as_ref())?;
         let path = self.path.replace("clusters.", "cluster.");
         Some(format!("{PREFIX}{}", path.to_uppercase().replace('.', "__")))
     }
 
     /// The value of the key in the example, written as for its environment variable.
-    pub(crate) fn plain_value(&self) -> String {
+    pub fn plain_value(&self) -> String {
         let value = self.default.as_ref().or(self.example.as_ref()).map_or("", String::as_str);
         value.trim_matches(['[', ']', '"']).to_owned()
     }
 }
 
 /// All keys that have a comment, in the order of the file.
-pub(crate) fn config_keys() -> Vec<ConfigKey> {
+pub fn config_keys() -> Vec<ConfigKey> {
     let mut keys = Vec::new();
     let mut comment = Vec::new();
     // The sections around the current line, each with its indentation.

@@ -9,6 +9,7 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use tempfile::TempDir;
 
+use super::paths::exporter_program;
 use super::real_servers::{HANGS, available, await_that, end, free_port, signal};
 use super::samples::Samples;
 
@@ -157,7 +158,8 @@ impl Exporter {
         environment: &[(&str, String)],
     ) -> Self {
         let log = File::create(dir.path().join("log")).expect("log file");
-        let words = [wrapper, &[env!("CARGO_BIN_EXE_redis-cluster-exporter")]].concat();
+        let program = exporter_program();
+        let words = [wrapper, &[&program]].concat();
         let mut command = Command::new(words[0]);
         command.args(&words[1..]);
         if !arguments.contains(&"--poll.interval") {

@@ -1,6 +1,6 @@
 //! A fake node: replies in RESP2 as configured, and can have many kinds of faults.
 //!
-//! ```ignore
+//! ```text
 //! let node = FakeNode::healthy().fault(Fault::Hang).spawn().await;
 //! …
 //! node.clear_fault();

@@ -2,18 +2,18 @@
 
 use std::fmt::Write as _;
 use std::fs;
-use std::path::Path;
+
+use super::paths::repository_root;
 
 /// How many changed lines of each text a failure shows.
 const SHOWN: usize = 12;
 
-/// Compares `actual` with the file at `path`, relative to the crate. With `UPDATE=1` in the environment it writes the
+/// Compares `actual` with the file at `path`, relative to the repository. With `UPDATE=1` in the environment it writes the
 /// file instead.
 ///
 /// The name of the calling test must end with `_up_to_date`, because `make docs` runs only those tests.
-#[allow(clippy::disallowed_methods, reason = "UPDATE is a switch of the test run, not configuration")]
-pub(crate) fn golden(path: &str, actual: &str) {
-    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join(path);
+pub fn golden(path: &str, actual: &str) {
+    let file = repository_root().join(path);
     if std::env::var("UPDATE").is_ok_and(|update| update == "1") {
         fs::create_dir_all(file.parent().unwrap()).unwrap();
         fs::write(&file, actual).unwrap();
@@ -28,8 +28,8 @@ pub(crate) fn golden(path: &str, actual: &str) {
 }
 
 /// Like [`golden`], for the output below a command in a document. The output ends with its block of code.
-pub(crate) fn golden_output(path: &str, command: &str, output: &str) {
-    let page = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(path)).unwrap();
+pub fn golden_output(path: &str, command: &str, output: &str) {
+    let page = fs::read_to_string(repository_root().join(path)).unwrap();
     let prompt = format!("$ {command}\n");
     let (before, rest) = page.split_once(&prompt).unwrap_or_else(|| panic!("{path} lacks {prompt}"));
     let (_, after) = rest.split_once("```\n").unwrap();

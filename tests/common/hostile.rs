@@ -9,7 +9,7 @@ use rce_cluster::model::reply::Reply;
 use super::simulated_cluster::{Cluster, START};
 
 /// Texts that no healthy server sends, but a broken or hostile one may.
-pub(crate) fn strange_texts() -> Vec<Vec<u8>> {
+pub fn strange_texts() -> Vec<Vec<u8>> {
     let mut texts: Vec<Vec<u8>> = [
         "\"",
         "\\",
@@ -35,7 +35,7 @@ pub(crate) fn strange_texts() -> Vec<Vec<u8>> {
     texts
 }
 
-pub(crate) fn put(replies: &mut Replies, command_id: CommandId, reply: Reply) {
+pub fn put(replies: &mut Replies, command_id: CommandId, reply: Reply) {
     replies.command_replies.retain(|answer| answer.command != command_id);
     let answer = CommandReply {
         command: command_id,
@@ -46,16 +46,16 @@ pub(crate) fn put(replies: &mut Replies, command_id: CommandId, reply: Reply) {
     replies.command_replies.push(answer);
 }
 
-pub(crate) fn bytes(replies: &Replies, command_id: CommandId) -> Vec<u8> {
+pub fn bytes(replies: &Replies, command_id: CommandId) -> Vec<u8> {
     replies.reply_to(command_id).unwrap().reply.bytes().unwrap().to_vec()
 }
 
-pub(crate) fn lines(head: &str, text: &[u8], tail: &str) -> Vec<u8> {
+pub fn lines(head: &str, text: &[u8], tail: &str) -> Vec<u8> {
     [head.as_bytes(), text, tail.as_bytes(), b"\r\n"].concat()
 }
 
 /// The replies of a cluster that have this text twice in every place where a node can send text.
-pub(crate) fn replies_with(text: &[u8]) -> Vec<Replies> {
+pub fn replies_with(text: &[u8]) -> Vec<Replies> {
     let mut all = Cluster::healthy(2, 1).hostname("m1", &"h".repeat(10_000)).replies();
     for replies in &mut all {
         let mut info = bytes(replies, CommandId::Info);

@@ -104,37 +104,37 @@ const MORE: [&str; 7] = ["open", "type", "viewbox", "width", "start", "x", "y"];
 
 /// An element of a page.
 #[derive(Debug)]
-pub(crate) struct Element {
-    pub(crate) name: String,
-    pub(crate) attributes: BTreeMap<String, String>,
+pub struct Element {
+    pub name: String,
+    pub attributes: BTreeMap<String, String>,
     /// All text in the element, including the text of nested elements.
-    pub(crate) text: String,
+    pub text: String,
 }
 
 impl Element {
-    pub(crate) fn attribute(&self, name: &str) -> &str {
+    pub fn attribute(&self, name: &str) -> &str {
         self.attributes.get(name).map_or("", String::as_str)
     }
 
-    pub(crate) fn has_class(&self, class: &str) -> bool {
+    pub fn has_class(&self, class: &str) -> bool {
         self.attribute("class").split(' ').any(|one| one == class)
     }
 }
 
 /// A valid page.
 #[derive(Debug)]
-pub(crate) struct Page {
-    pub(crate) elements: Vec<Element>,
+pub struct Page {
+    pub elements: Vec<Element>,
 }
 
 impl Page {
     /// Parses a page; panics on the first problem, also on a text such as "1 nodes".
-    pub(crate) fn read(html: &str) -> Self {
+    pub fn read(html: &str) -> Self {
         Self::parse(html, assert_singular_after_one)
     }
 
     /// Like [`Self::read`], for a page that quotes random replies: any words are allowed.
-    pub(crate) fn read_with_any_words(html: &str) -> Self {
+    pub fn read_with_any_words(html: &str) -> Self {
         Self::parse(html, |_| {})
     }
 
@@ -219,27 +219,27 @@ impl Page {
         }
     }
 
-    pub(crate) fn all<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a Element> {
+    pub fn all<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a Element> {
         self.elements.iter().filter(move |element| element.name == name)
     }
 
-    pub(crate) fn one<'a>(&'a self, name: &'a str) -> &'a Element {
+    pub fn one<'a>(&'a self, name: &'a str) -> &'a Element {
         let mut all = self.all(name);
         let first = all.next().unwrap_or_else(|| panic!("no <{name}>"));
         assert!(all.next().is_none(), "more than one <{name}>");
         first
     }
 
-    pub(crate) fn id(&self, id: &str) -> Option<&Element> {
+    pub fn id(&self, id: &str) -> Option<&Element> {
         self.elements.iter().find(|element| element.attribute("id") == id)
     }
 
-    pub(crate) fn class<'a>(&'a self, class: &'a str) -> impl Iterator<Item = &'a Element> {
+    pub fn class<'a>(&'a self, class: &'a str) -> impl Iterator<Item = &'a Element> {
         self.elements.iter().filter(move |element| element.has_class(class))
     }
 
     /// Paths of this server in links and sources.
-    pub(crate) fn paths(&self) -> BTreeSet<String> {
+    pub fn paths(&self) -> BTreeSet<String> {
         let links =
             self.elements.iter().flat_map(|element| ["href", "src"].map(|name| element.attribute(name)));
         links.filter(|link| link.starts_with('/')).map(str::to_owned).collect()

@@ -4,34 +4,34 @@ use std::fs;
 use std::path::PathBuf;
 
 /// The recorded files of one node.
-pub(crate) struct Files(PathBuf);
+pub struct Files(PathBuf);
 
 /// Lines of `key:value`.
-pub(crate) struct Fields(String);
+pub struct Fields(String);
 
 /// One line of CLUSTER NODES.
 #[derive(Debug)]
-pub(crate) struct NaiveRow {
-    pub(crate) id: String,
-    pub(crate) address: Option<(String, u16)>,
-    pub(crate) bus_port: u16,
-    pub(crate) hostname: Option<String>,
-    pub(crate) flags: Vec<String>,
-    pub(crate) primary: Option<String>,
-    pub(crate) epoch: u64,
-    pub(crate) connected: bool,
+pub struct NaiveRow {
+    pub id: String,
+    pub address: Option<(String, u16)>,
+    pub bus_port: u16,
+    pub hostname: Option<String>,
+    pub flags: Vec<String>,
+    pub primary: Option<String>,
+    pub epoch: u64,
+    pub connected: bool,
     /// The owned slots, in ascending order.
-    pub(crate) slots: Vec<u16>,
-    pub(crate) open: Vec<String>,
+    pub slots: Vec<u16>,
+    pub open: Vec<String>,
     words: Vec<String>,
 }
 
 impl Files {
-    pub(crate) fn new(dir: PathBuf) -> Self {
+    pub fn new(dir: PathBuf) -> Self {
         Self(dir)
     }
 
-    pub(crate) fn names(&self) -> Vec<String> {
+    pub fn names(&self) -> Vec<String> {
         let entries = fs::read_dir(&self.0).unwrap();
         let mut names: Vec<_> = entries.map(|e| e.unwrap().file_name().into_string().unwrap()).collect();
         names.sort();
@@ -39,25 +39,25 @@ impl Files {
     }
 
     /// The text of a bulk reply.
-    pub(crate) fn text(&self, stem: &str) -> Option<String> {
+    pub fn text(&self, stem: &str) -> Option<String> {
         fs::read_to_string(self.0.join(format!("{stem}.txt"))).ok()
     }
 
-    pub(crate) fn fields(&self, stem: &str) -> Fields {
+    pub fn fields(&self, stem: &str) -> Fields {
         Fields(self.text(stem).unwrap())
     }
 
-    pub(crate) fn integer(&self, stem: &str) -> Option<u64> {
+    pub fn integer(&self, stem: &str) -> Option<u64> {
         self.text(stem)?.trim().strip_prefix("(integer) ")?.parse().ok()
     }
 
     /// All strings and numbers of a RESP file in order, without its structure.
-    pub(crate) fn words(&self, stem: &str) -> Vec<String> {
+    pub fn words(&self, stem: &str) -> Vec<String> {
         self.arrays_from(stem, 0).concat()
     }
 
     /// The words of each array inside the outer one.
-    pub(crate) fn arrays(&self, stem: &str) -> Vec<Vec<String>> {
+    pub fn arrays(&self, stem: &str) -> Vec<Vec<String>> {
         self.arrays_from(stem, 1)
     }
 
@@ -83,24 +83,24 @@ impl Files {
     }
 
     /// The rows of CLUSTER NODES.
-    pub(crate) fn rows(&self) -> Vec<NaiveRow> {
+    pub fn rows(&self) -> Vec<NaiveRow> {
         self.text("CLUSTER_NODES").unwrap().lines().map(NaiveRow::read).collect()
     }
 }
 
 impl Fields {
-    pub(crate) fn pairs(&self) -> Vec<(&str, &str)> {
+    pub fn pairs(&self) -> Vec<(&str, &str)> {
         let lines = self.0.split("\r\n").filter(|line| !line.starts_with('#'));
         lines.filter_map(|line| line.split_once(':')).collect()
     }
 
-    pub(crate) fn get(&self, key: &str) -> Option<&str> {
+    pub fn get(&self, key: &str) -> Option<&str> {
         self.pairs().into_iter().find(|(name, _)| *name == key).map(|(_, value)| value)
     }
 }
 
 impl NaiveRow {
-    pub(crate) fn read(line: &str) -> Self {
+    pub fn read(line: &str) -> Self {
         let words: Vec<String> = line.split(' ').map(str::to_owned).collect();
 
         let endpoint = words[1].split(',').next().unwrap();
@@ -132,7 +132,7 @@ impl NaiveRow {
     }
 
     /// The part of the row that is equal on all nodes, and changes only with the topology.
-    pub(crate) fn topology(&self) -> String {
+    pub fn topology(&self) -> String {
         let flags: Vec<_> = self.flags.iter().filter(|flag| *flag != "myself").cloned().collect();
         let slots: Vec<_> = self.words[8..].iter().filter(|word| !word.starts_with('[')).cloned().collect();
         let [id, address, primary, epoch] = [0, 1, 3, 6].map(|column| &self.words[column]);

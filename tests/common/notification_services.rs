@@ -17,7 +17,7 @@ fn listen(serve: impl Fn(TcpStream) + Send + 'static) -> String {
 }
 
 /// Starts an HTTP server that passes path and body of each request to `record`.
-pub(crate) fn start_webhook(record: impl Fn(&str, &str) + Send + 'static) -> String {
+pub fn start_webhook(record: impl Fn(&str, &str) + Send + 'static) -> String {
     listen(move |stream| {
         if let Some((path, body)) = read_request(stream) {
             record(&path, &body);
@@ -26,7 +26,7 @@ pub(crate) fn start_webhook(record: impl Fn(&str, &str) + Send + 'static) -> Str
 }
 
 /// Starts a mail server that passes each decoded message to `record`.
-pub(crate) fn start_mail_server(record: impl Fn(&str) + Send + 'static) -> String {
+pub fn start_mail_server(record: impl Fn(&str) + Send + 'static) -> String {
     listen(move |stream| {
         if let Some(mail) = read_mail(stream) {
             record(&mail);

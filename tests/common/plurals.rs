@@ -34,7 +34,7 @@ const QUALIFIERS: [&str; 10] =
 const NUMBERED: [&str; 5] = ["database", "epoch", "slot", "step", "version"];
 
 /// Whether the number 1 stands before a plural noun. Only a word of its own is that number: `21`, `0.1`, `:1` and `-1` are not.
-pub(crate) fn has_plural_after_one(text: &str) -> bool {
+pub fn has_plural_after_one(text: &str) -> bool {
     if !text.contains("1 ") {
         return false;
     }
@@ -60,7 +60,7 @@ pub(crate) fn has_plural_after_one(text: &str) -> bool {
 }
 
 /// Fails if the number 1 stands before a plural noun.
-pub(crate) fn assert_singular_after_one(text: &str) {
+pub fn assert_singular_after_one(text: &str) {
     assert!(
         !has_plural_after_one(text),
         "a plural after the number 1, see src/cluster/model/plural.rs: {text}"

@@ -1,6 +1,5 @@
 //! Hands out ports for servers that cannot bind port 0, such as Redis. No two tests get the same port, even in test programs
 //! that run at the same time: the next port is in a file that all programs lock.
-#![allow(unreachable_pub, reason = "each test program uses its part")]
 
 use std::fs::OpenOptions;
 use std::io::{Read, Seek, Write};

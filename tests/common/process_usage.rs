@@ -1,5 +1,4 @@
 //! Reads CPU time, memory and file counts of a process from `/proc`.
-#![allow(dead_code, reason = "each test binary uses its own part")]
 
 use std::fs;
 
@@ -8,24 +7,24 @@ const TICKS: f64 = 100.0;
 
 /// Resources that a process uses, or has used so far.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Usage {
+pub struct Usage {
     /// CPU time of all threads, in user space and in the kernel.
-    pub(crate) cpu_seconds: f64,
+    pub cpu_seconds: f64,
     /// `VmRSS`
-    pub(crate) rss_mb: f64,
+    pub rss_mb: f64,
     /// `RssAnon`: memory without the pages of the program file, which the kernel drops and reloads as it likes.
-    pub(crate) anonymous_mb: f64,
+    pub anonymous_mb: f64,
     /// `VmHWM`
-    pub(crate) peak_mb: f64,
+    pub peak_mb: f64,
     /// `Threads`
-    pub(crate) threads: f64,
+    pub threads: f64,
     /// Number of entries in `fd`.
-    pub(crate) fds: f64,
+    pub fds: f64,
 }
 
 impl Usage {
     /// Reads the usage of a running process.
-    pub(crate) fn of(pid: u32) -> Self {
+    pub fn of(pid: u32) -> Self {
         let process = format!("/proc/{pid}");
         let status = fs::read_to_string(format!("{process}/status")).expect("the process lives");
         let number = |key: &str| {
@@ -46,7 +45,7 @@ impl Usage {
 }
 
 /// Resets the peak memory of a process to its current memory.
-pub(crate) fn forget_peak(pid: u32) {
+pub fn forget_peak(pid: u32) {
     fs::write(format!("/proc/{pid}/clear_refs"), "5").expect("a process of our own");
 }
 

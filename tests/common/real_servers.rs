@@ -1,10 +1,6 @@
 //! Boots clusters of real servers with `scripts/cluster`, each in a directory of its own, and ends them when dropped.
 //!
 //! `RCE_SERVER` and `RCE_CLI` choose other programs than `redis-server` and `redis-cli`.
-#![allow(
-    clippy::disallowed_methods,
-    reason = "tests choose the server by environment variables and wait with a time limit"
-)]
 
 mod node_files;
 
@@ -19,6 +15,7 @@ use std::time::{Duration, Instant};
 
 use tempfile::TempDir;
 
+use super::paths::repository_root;
 pub use super::ports::free_port;
 use super::ports::free_ports;
 
@@ -219,7 +216,7 @@ impl Shape {
 
 /// The command `scripts/cluster VERB before… DIR`; the caller may add arguments.
 fn script(dir: &TempDir, cli: &str, verb: &str, before: &[&str]) -> Command {
-    let mut command = Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/scripts/cluster"));
+    let mut command = Command::new(repository_root().join("scripts/cluster"));
     command.arg(verb).args(before).arg(dir.path());
     command.env("REDIS_SERVER", server()).env("REDIS_CLI", cli);
     command

@@ -1,7 +1,7 @@
 //! Commands that findings recommend, divided by whether they change the cluster.
 
 /// Recommended commands that change nothing.
-pub(crate) const HARMLESS: &[&str] = &[
+pub const HARMLESS: &[&str] = &[
     " INFO",
     "CLUSTER NODES",
     "CLUSTER LINKS",
@@ -31,7 +31,7 @@ pub(crate) const HARMLESS: &[&str] = &[
 ];
 
 /// Recommended commands that change something. `make follower` runs them on real clusters.
-pub(crate) const CHANGING: &[&str] = &[
+pub const CHANGING: &[&str] = &[
     "CLUSTER FAILOVER",
     "CLUSTER FORGET",
     "CLUSTER ADDSLOTS",

@@ -10,12 +10,12 @@ use super::captures::{self, State};
 use super::naive_parser::Files;
 
 /// One node of one recorded state.
-pub(crate) struct Case {
-    pub(crate) state: Arc<State>,
-    pub(crate) name: String,
-    pub(crate) replies: Replies,
-    pub(crate) snapshot: NodeSnapshot,
-    pub(crate) files: Files,
+pub struct Case {
+    pub state: Arc<State>,
+    pub name: String,
+    pub replies: Replies,
+    pub snapshot: NodeSnapshot,
+    pub files: Files,
 }
 
 impl std::fmt::Display for Case {
@@ -41,7 +41,7 @@ static CASES: LazyLock<Vec<Case>> = LazyLock::new(|| {
 });
 
 /// Calls `look` with every recorded node.
-pub(crate) fn for_every_node(mut look: impl FnMut(&Case)) {
+pub fn for_every_node(mut look: impl FnMut(&Case)) {
     for case in CASES.iter() {
         look(case);
     }

@@ -6,7 +6,7 @@ use super::archives::unpack;
 use super::tools::files;
 
 /// The numbers of all released versions, such as `0.2.0`, oldest first.
-pub(crate) fn list_releases() -> Vec<String> {
+pub fn list_releases() -> Vec<String> {
     let mut versions = Vec::new();
     for path in files("tests/released") {
         if let Some(version) = path.trim_start_matches("tests/released/").strip_suffix(".tar.xz") {
@@ -21,6 +21,6 @@ pub(crate) fn list_releases() -> Vec<String> {
 }
 
 /// The directory with the stored data of a version. It has the name of the version. All tests share it, so none may change it.
-pub(crate) fn unpack_release(version: &str) -> PathBuf {
+pub fn unpack_release(version: &str) -> PathBuf {
     unpack(&format!("tests/released/{version}.tar.xz")).join(version)
 }

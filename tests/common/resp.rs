@@ -4,7 +4,7 @@
 const TLS_HANDSHAKE: u8 = 0x16;
 
 /// Takes one request off the front of `buffer`; `None` while it is not complete.
-pub(crate) fn take_request(buffer: &mut Vec<u8>) -> Option<Vec<String>> {
+pub fn take_request(buffer: &mut Vec<u8>) -> Option<Vec<String>> {
     let (count, mut at) = take_header(buffer, 0, b'*')?;
     let mut words = Vec::new();
     for _ in 0..count {

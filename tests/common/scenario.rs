@@ -2,18 +2,18 @@
 //! replayed without its history, with a missed poll, with shifted polls, and with hostile names. The steps are checked in
 //! each of these polls.
 
-pub(crate) mod first_operation;
+pub mod first_operation;
 mod five_rules;
-pub(crate) mod headlines;
-pub(crate) mod hostile_names;
+pub mod headlines;
+pub mod hostile_names;
 mod missed_poll;
 mod named_impact;
-pub(crate) mod replay;
-pub(crate) mod shifted_polls;
-pub(crate) mod step_rules;
-pub(crate) mod steps;
-pub(crate) mod transcript;
-pub(crate) mod true_metrics;
+pub mod replay;
+pub mod shifted_polls;
+pub mod step_rules;
+pub mod steps;
+pub mod transcript;
+pub mod true_metrics;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -38,22 +38,22 @@ use super::recommended_commands::{CHANGING, HARMLESS};
 use super::simulated_cluster::{Cluster, START};
 
 /// Polls one cluster several times in a row, and keeps the history that checks need.
-pub(crate) struct Analyzer {
-    pub(crate) setup: AnalysisSettings,
+pub struct Analyzer {
+    pub setup: AnalysisSettings,
     /// Other configured clusters: name, and ids of their nodes.
-    pub(crate) others: Vec<(Arc<str>, Arc<BTreeSet<NodeId>>)>,
+    pub others: Vec<(Arc<str>, Arc<BTreeSet<NodeId>>)>,
     /// Addresses of the configured seeds; `None` for recorded replies, where every node that replies belongs to the
     /// cluster.
-    pub(crate) seeds: Option<Vec<SeedAddress>>,
+    pub seeds: Option<Vec<SeedAddress>>,
     /// Adds to each snapshot what a live poll knows without a reply, such as the result of its probe.
-    pub(crate) add_to_snapshot: Option<SnapshotChange>,
-    pub(crate) history: History,
+    pub add_to_snapshot: Option<SnapshotChange>,
+    pub history: History,
     /// What any node replies to CLIENT LIST just after a poll.
-    pub(crate) client_list: Result<String, ListFailure>,
+    pub client_list: Result<String, ListFailure>,
     /// For how long the exporter does not run at the beginning of each poll.
-    pub(crate) own_pause: Duration,
+    pub own_pause: Duration,
     /// The wall clock of the exporter.
-    pub(crate) wall_clock: WallClock,
+    pub wall_clock: WallClock,
     replay: replay::Replay,
     missed_polls: missed_poll::MissedPolls,
     shifted_polls: shifted_polls::ShiftedPolls,
@@ -71,7 +71,7 @@ type SnapshotChange = Box<dyn Fn(&mut NodeSnapshot)>;
 const HOSTILE_POLLS: usize = 6;
 
 impl Analyzer {
-    pub(crate) fn new() -> Self {
+    pub fn new() -> Self {
         let setup = AnalysisSettings {
             cluster: Arc::from("c"),
             interval: Duration::from_secs(5),
@@ -97,7 +97,7 @@ impl Analyzer {
     }
 
     /// Polls a simulated cluster.
-    pub(crate) fn poll(&mut self, cluster: &Cluster) -> CheckedPoll {
+    pub fn poll(&mut self, cluster: &Cluster) -> CheckedPoll {
         if self.simulated_polls < HOSTILE_POLLS && self.seeds.is_none() {
             let replies = cluster.clone().with_hostile_names(hostile_names::HOSTILE).replies();
             let mut history = std::mem::take(&mut self.hostile_history);
@@ -112,16 +112,12 @@ impl Analyzer {
     }
 
     /// Polls with recorded replies.
-    pub(crate) fn replies(&mut self, replies: &[Replies]) -> CheckedPoll {
+    pub fn replies(&mut self, replies: &[Replies]) -> CheckedPoll {
         self.poll_with(replies, &|_| ())
     }
 
     /// Polls with recorded replies, and applies a change to each snapshot of this poll.
-    pub(crate) fn poll_with(
-        &mut self,
-        replies: &[Replies],
-        change: &dyn Fn(&mut NodeSnapshot),
-    ) -> CheckedPoll {
+    pub fn poll_with(&mut self, replies: &[Replies], change: &dyn Fn(&mut NodeSnapshot)) -> CheckedPoll {
         let mut history = std::mem::take(&mut self.history);
         let before = history.clone();
         let result = self.analyze(replies, change, &mut history);
@@ -150,7 +146,7 @@ impl Analyzer {
     }
 
     /// Continues as an exporter that starts at this time with the state file of this one.
-    pub(crate) fn restart(&mut self, now: MonotonicTime) {
+    pub fn restart(&mut self, now: MonotonicTime) {
         self.history = replay::restart(&self.history, now).expect("a state");
 
         self.replay = Default::default();
@@ -160,7 +156,7 @@ impl Analyzer {
         self.metrics = Default::default();
     }
 
-    pub(crate) fn analyze_without_replays(&mut self, replies: &[Replies]) -> PollResult {
+    pub fn analyze_without_replays(&mut self, replies: &[Replies]) -> PollResult {
         let mut history = std::mem::take(&mut self.history);
         let result = self.analyze(replies, &|_| (), &mut history);
         self.history = history;
@@ -211,30 +207,30 @@ impl Analyzer {
 }
 
 /// One poll without earlier polls.
-pub(crate) fn analyze(cluster: &Cluster) -> CheckedPoll {
+pub fn analyze(cluster: &Cluster) -> CheckedPoll {
     Analyzer::new().poll(cluster)
 }
 
 /// Two polls; returns the result of the second.
-pub(crate) fn analyze_second(before: &Cluster, after: &Cluster) -> CheckedPoll {
+pub fn analyze_second(before: &Cluster, after: &Cluster) -> CheckedPoll {
     let mut analyzer = Analyzer::new();
     analyzer.poll(before);
     analyzer.poll(after)
 }
 
 /// The result of one poll, with the result of every check.
-pub(crate) struct CheckedPoll(pub(crate) PollResult);
+pub struct CheckedPoll(pub PollResult);
 
 impl CheckedPoll {
     #[must_use]
-    pub(crate) fn check_state(&self, code: &str) -> &CheckState {
+    pub fn check_state(&self, code: &str) -> &CheckState {
         let found = self.0.problems.find_result(code);
         &found.unwrap_or_else(|| panic!("no check {code}")).state
     }
 
     /// Codes of the checks that fire, in the order of the table. Fails if a finding recommends a command that no test has
     /// tried.
-    pub(crate) fn firing(&self) -> Vec<&'static str> {
+    pub fn firing(&self) -> Vec<&'static str> {
         steps::assert_steps_can_be_followed(&self.0);
 
         let mut lines = Vec::new();
@@ -280,30 +276,30 @@ impl CheckedPoll {
 
     /// The codes among `codes` whose checks fire.
     #[must_use]
-    pub(crate) fn firing_of(&self, codes: &[&str]) -> Vec<&'static str> {
+    pub fn firing_of(&self, codes: &[&str]) -> Vec<&'static str> {
         self.firing().into_iter().filter(|code| codes.contains(code)).collect()
     }
 
     #[must_use]
-    pub(crate) fn is_clear(&self, code: &str) -> bool {
+    pub fn is_clear(&self, code: &str) -> bool {
         *self.check_state(code) == CheckState::Clear
     }
 
     /// Whether a check that also compares rates has found nothing, in a poll that may have no rates yet.
     #[must_use]
-    pub(crate) fn is_clear_so_far(&self, code: &str) -> bool {
+    pub fn is_clear_so_far(&self, code: &str) -> bool {
         self.is_clear(code) || self.unknown(code) == "rates are measured over several polls"
     }
 
     /// Whether an alert of a check is due; `None` if nothing is decided.
     #[must_use]
-    pub(crate) fn is_due(&self, code: &str) -> Option<bool> {
+    pub fn is_due(&self, code: &str) -> Option<bool> {
         self.0.alerts.iter().filter(|alert| alert.check == code).map(|alert| alert.is_due).max()
     }
 
     /// The texts of the steps that pages show for the one finding of a check.
     #[must_use]
-    pub(crate) fn shown_steps(&self, code: &str) -> Vec<String> {
+    pub fn shown_steps(&self, code: &str) -> Vec<String> {
         if let Some(cause) = self.0.problems.find_replacement(self.open_finding(code), &self.0.view) {
             return vec![format!("See {}", cause.check.code)];
         }
@@ -312,25 +308,25 @@ impl CheckedPoll {
     }
 
     /// The steps for the one finding of a check, without those that are withheld.
-    pub(crate) fn safe_steps(&self, code: &str) -> Vec<MarkedStep> {
+    pub fn safe_steps(&self, code: &str) -> Vec<MarkedStep> {
         self.0.problems.find_safe_steps(self.open_finding(code), &self.0.view, Reader::Person)
     }
 
     /// The code of the check whose steps come before those of a finding: its cause, or a guard of the last copy.
     #[must_use]
-    pub(crate) fn preceding_check(&self, open: OpenFinding<'_>) -> Option<&'static str> {
+    pub fn preceding_check(&self, open: OpenFinding<'_>) -> Option<&'static str> {
         let preceding = open.explained_by.or_else(|| self.0.problems.find_withholding(open, &self.0.view));
         preceding.map(|result| result.check.code)
     }
 
     /// The commands that pages show in the steps for the one finding of a check.
-    pub(crate) fn shown_commands(&self, code: &str) -> Vec<String> {
+    pub fn shown_commands(&self, code: &str) -> Vec<String> {
         let steps = self.safe_steps(code).into_iter();
         steps.flat_map(|it| it.step.commands).map(|it| it.line).filter(|line| !line.is_empty()).collect()
     }
 
     /// Fails unless the steps that are shown for a check begin with these words, in this order.
-    pub(crate) fn assert_steps(&self, code: &str, beginnings: &[&str]) {
+    pub fn assert_steps(&self, code: &str, beginnings: &[&str]) {
         let steps = self.shown_steps(code);
 
         assert_eq!(steps.len(), beginnings.len(), "{code}: {steps:#?}");
@@ -340,23 +336,23 @@ impl CheckedPoll {
     }
 
     #[must_use]
-    pub(crate) fn findings(&self, code: &str) -> &[Finding] {
+    pub fn findings(&self, code: &str) -> &[Finding] {
         self.check_state(code).findings()
     }
 
     /// The one finding of a code.
-    pub(crate) fn finding(&self, code: &str) -> &Finding {
+    pub fn finding(&self, code: &str) -> &Finding {
         self.open_finding(code).finding
     }
 
     /// The findings of a check, with their relations.
-    pub(crate) fn open_findings(&self, code: &str) -> Vec<OpenFinding<'_>> {
+    pub fn open_findings(&self, code: &str) -> Vec<OpenFinding<'_>> {
         let result = self.0.problems.find_result(code).unwrap_or_else(|| panic!("no check {code}"));
         self.0.problems.list_findings_of(result.check).collect()
     }
 
     /// The one finding of a check, with its relations.
-    pub(crate) fn open_finding(&self, code: &str) -> OpenFinding<'_> {
+    pub fn open_finding(&self, code: &str) -> OpenFinding<'_> {
         match self.open_findings(code)[..] {
             [one] => one,
             ref findings => panic!("{code} has {} findings: {:#?}", findings.len(), self.check_state(code)),
@@ -365,7 +361,7 @@ impl CheckedPoll {
 
     /// Why the result of a check is unknown; empty if it is known.
     #[must_use]
-    pub(crate) fn unknown(&self, code: &str) -> &str {
+    pub fn unknown(&self, code: &str) -> &str {
         match self.check_state(code) {
             CheckState::Unknown(why) => why,
             _ => "",
@@ -374,7 +370,7 @@ impl CheckedPoll {
 
     /// Why a check does not apply to these servers; empty if it does.
     #[must_use]
-    pub(crate) fn not_applicable(&self, code: &str) -> &str {
+    pub fn not_applicable(&self, code: &str) -> &str {
         match self.check_state(code) {
             CheckState::NotApplicable(why) => why,
             _ => "",
@@ -433,19 +429,19 @@ fn remove_time_limit(command: &str) -> &str {
 }
 
 /// The commands in the steps for the one finding of a check.
-pub(crate) fn commands(checked: &CheckedPoll, code: &str) -> Vec<String> {
+pub fn commands(checked: &CheckedPoll, code: &str) -> Vec<String> {
     let steps = steps(checked, code);
     steps.into_iter().flat_map(|step| step.commands).map(|command| command.line).collect()
 }
 
 /// The steps for the one finding of a check.
-pub(crate) fn steps(checked: &CheckedPoll, code: &str) -> Vec<Step> {
+pub fn steps(checked: &CheckedPoll, code: &str) -> Vec<Step> {
     let check_result = checked.0.problems.find_result(code).expect("the check exists");
     advice::find_steps(check_result, checked.finding(code), &checked.0.view)
 }
 
 /// A piece of evidence as text; empty if the finding has none of that name.
-pub(crate) fn evidence(finding: &Finding, name: &str) -> String {
+pub fn evidence(finding: &Finding, name: &str) -> String {
     let found = finding.evidence.iter().find(|(known, _)| *known == name);
     found.map(|(_, value)| EvidenceValue::to_string(value)).unwrap_or_default()
 }

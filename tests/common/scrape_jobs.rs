@@ -2,13 +2,13 @@
 
 use serde_json::Value;
 
+use super::paths::exporter_program;
 use super::tools::run;
 
 /// The jobs for a choice of `--scrape`, with these exporters as targets.
-pub(crate) fn export_jobs(choice: &str, targets: &[&str]) -> Vec<Value> {
+pub fn export_jobs(choice: &str, targets: &[&str]) -> Vec<Value> {
     let dir = tempfile::tempdir().unwrap();
-    let program = env!("CARGO_BIN_EXE_redis-cluster-exporter");
-    run(program, &["export", dir.path().to_str().unwrap(), "--scrape", choice]);
+    run(&exporter_program(), &["export", dir.path().to_str().unwrap(), "--scrape", choice]);
 
     let text = std::fs::read_to_string(dir.path().join("prometheus.yml")).unwrap();
     let config: Value = serde_saphyr::from_str(&text).unwrap();

@@ -4,7 +4,6 @@
 //! Primaries are called m1, m2, …; with one replica each these are r1, r2, …, with more r1_1, r1_2, …, r2_1, ….
 //! Every node has a row in the node table. `everywhere` changes this row on all nodes; `told` changes it on one node
 //! only.
-#![allow(dead_code, reason = "each test binary uses its own part")]
 
 mod changes;
 mod info;
@@ -20,15 +19,14 @@ use rce_cluster::model::errors::QueryError;
 use rce_cluster::model::slots::{SLOT_COUNT, SlotSet};
 use rce_cluster::model::time::MonotonicTime;
 
-#[allow(unused_imports, reason = "only served clusters keep it")]
-pub(crate) use replies::Shared;
+pub use replies::Shared;
 
 /// Time of the first poll.
-pub(crate) const START: MonotonicTime = MonotonicTime(1_760_000_000_000_000);
+pub const START: MonotonicTime = MonotonicTime(1_760_000_000_000_000);
 
 /// The simulated server version: decides INFO and which commands exist.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Server {
+pub enum Server {
     Redis72,
     Redis84,
     Valkey9,
@@ -36,21 +34,21 @@ pub(crate) enum Server {
 
 /// One node's row in a node table.
 #[derive(Clone, Debug)]
-pub(crate) struct Row {
-    pub(crate) address: Option<Address>,
-    pub(crate) hostname: Option<String>,
+pub struct Row {
+    pub address: Option<Address>,
+    pub hostname: Option<String>,
     /// Name of its primary; `None` for a primary.
-    pub(crate) primary: Option<String>,
-    pub(crate) slots: SlotSet,
-    pub(crate) epoch: u64,
-    pub(crate) health: FailureFlag,
-    pub(crate) link_up: bool,
+    pub primary: Option<String>,
+    pub slots: SlotSet,
+    pub epoch: u64,
+    pub health: FailureFlag,
+    pub link_up: bool,
     /// Time since the last pong.
-    pub(crate) last_pong_ago: Duration,
+    pub last_pong_ago: Duration,
     /// Time for which a ping has waited for its pong.
-    pub(crate) unanswered_for: Option<Duration>,
-    pub(crate) handshake: bool,
-    pub(crate) nofailover: bool,
+    pub unanswered_for: Option<Duration>,
+    pub handshake: bool,
+    pub nofailover: bool,
 }
 
 /// How the process of a node replies.
@@ -91,7 +89,7 @@ struct Node {
 
 /// State of a replica's replication link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Link {
+pub enum Link {
     Up,
     Down {
         seconds: u64,
@@ -112,7 +110,7 @@ struct Atomic {
 
 /// A simulated cluster.
 #[derive(Clone, Debug)]
-pub(crate) struct Cluster {
+pub struct Cluster {
     at: MonotonicTime,
     server: Server,
     current_epoch: u64,
@@ -142,7 +140,7 @@ fn node_id(name: &str, seed: u64) -> NodeId {
 
 impl Cluster {
     /// A healthy cluster: `primaries` that share all slots evenly, with `replicas` each.
-    pub(crate) fn healthy(primaries: u16, replicas: u16) -> Self {
+    pub fn healthy(primaries: u16, replicas: u16) -> Self {
         let mut cluster = Self {
             at: START,
             server: Server::Redis72,
@@ -227,22 +225,22 @@ impl Cluster {
     }
 
     /// Names of all nodes in the order of [`Cluster::replies`], which leaves out nodes without a process.
-    pub(crate) fn names(&self) -> Vec<String> {
+    pub fn names(&self) -> Vec<String> {
         self.nodes.keys().cloned().collect()
     }
 
     /// The id of a node.
-    pub(crate) fn id(&self, name: &str) -> NodeId {
+    pub fn id(&self, name: &str) -> NodeId {
         self.nodes[name].id
     }
 
     /// Where the exporter connects to a node.
-    pub(crate) fn address(&self, name: &str) -> Address {
+    pub fn address(&self, name: &str) -> Address {
         self.nodes[name].address.clone()
     }
 
     /// Whether the node table of another node leads to an address.
-    pub(crate) fn is_listed(&self, target: &Target) -> bool {
+    pub fn is_listed(&self, target: &Target) -> bool {
         let leads_there = |viewer: &str, name: &str| {
             let is_known = viewer != name && !self.nodes[viewer].unknown.contains(name);
             is_known && self.seen(viewer, name).address.clone().map(Target::Tcp).as_ref() == Some(target)
@@ -251,12 +249,12 @@ impl Cluster {
     }
 
     /// The row of `name` in the node table of `viewer`.
-    pub(crate) fn seen(&self, viewer: &str, name: &str) -> &Row {
+    pub fn seen(&self, viewer: &str, name: &str) -> &Row {
         self.told.get(viewer).and_then(|told| told.get(name)).unwrap_or(&self.rows[name])
     }
 
     /// Changes a node's row in the node tables of all nodes, also where a single one was changed before.
-    pub(crate) fn everywhere(mut self, name: &str, change: impl Fn(&mut Row)) -> Self {
+    pub fn everywhere(mut self, name: &str, change: impl Fn(&mut Row)) -> Self {
         change(self.row(name));
         for row in self.told.values_mut().filter_map(|told| told.get_mut(name)) {
             change(row);
@@ -265,7 +263,7 @@ impl Cluster {
     }
 
     /// Changes a node's row in the node table of `viewer` only.
-    pub(crate) fn told(mut self, viewer: &str, name: &str, change: impl FnOnce(&mut Row)) -> Self {
+    pub fn told(mut self, viewer: &str, name: &str, change: impl FnOnce(&mut Row)) -> Self {
         self.node(viewer);
         let shared = self.row(name).clone();
         let own_rows = self.told.entry(viewer.to_owned()).or_default();
@@ -274,30 +272,30 @@ impl Cluster {
     }
 
     /// Moves the clock forward.
-    pub(crate) fn later(mut self, by: Duration) -> Self {
+    pub fn later(mut self, by: Duration) -> Self {
         self.at = self.at.plus(by);
         self
     }
 
     /// Sets the clock.
-    pub(crate) fn at_time(mut self, time: MonotonicTime) -> Self {
+    pub fn at_time(mut self, time: MonotonicTime) -> Self {
         self.at = time;
         self
     }
 
     /// Sets the server version; Redis 7.2 is the default.
-    pub(crate) fn server(mut self, server: Server) -> Self {
+    pub fn server(mut self, server: Server) -> Self {
         self.server = server;
         self
     }
 
     /// Sets the id of a node, in all node tables.
-    pub(crate) fn with_id(self, name: &str, id: NodeId) -> Self {
+    pub fn with_id(self, name: &str, id: NodeId) -> Self {
         self.with(name, |node| node.id = id)
     }
 
     /// Like `renamed`, but the ids keep their order: the smallest one names a shard without a shard id.
-    pub(crate) fn renamed_in_order(&self, seed: u64) -> Self {
+    pub fn renamed_in_order(&self, seed: u64) -> Self {
         let mut renamed = self.clone().renamed(seed);
         let mut ids: Vec<_> = renamed.nodes.values().map(|node| node.id).collect();
         ids.sort_unstable();
@@ -310,12 +308,12 @@ impl Cluster {
     }
 
     /// The time of the poll.
-    pub(crate) fn time(&self) -> MonotonicTime {
+    pub fn time(&self) -> MonotonicTime {
         self.at
     }
 
     /// Puts a text before all hosts and host names, and into the settings that steps repeat.
-    pub(crate) fn with_hostile_names(mut self, text: &str) -> Self {
+    pub fn with_hostile_names(mut self, text: &str) -> Self {
         let rename =
             |address: &mut Address| *address = Address::new(&format!("{text}{}", address.host), address.port);
 
@@ -344,7 +342,7 @@ impl Cluster {
     }
 
     /// Gives all nodes other ids and addresses.
-    pub(crate) fn renamed(mut self, seed: u64) -> Self {
+    pub fn renamed(mut self, seed: u64) -> Self {
         let moved = |address: &mut Address| {
             let tail = address.host.strip_prefix("10.0").unwrap_or(&address.host).to_owned();
             *address = Address::new(&format!("10.{}{tail}", seed % 255 + 1), address.port);

@@ -2,9 +2,6 @@
 //! own, and counts the requests. Its counters and offsets grow between two polls, and it shows nothing that a check would report.
 //!
 //! Nodes are numbered through all clusters; in a cluster the primaries come first, then one replica of each, and so on.
-#![allow(dead_code, reason = "each test binary uses its own part")]
-#![allow(clippy::disallowed_methods, reason = "the simulated servers need a clock and threads")]
-#![allow(clippy::unwrap_used, clippy::expect_used, reason = "a test fails by panicking")]
 
 mod deviation;
 mod replies;
@@ -20,22 +17,22 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use rce_cluster::model::time::MonotonicTime;
 use tokio::sync::oneshot;
 
-pub(crate) use deviation::Deviation;
+pub use deviation::Deviation;
 use replies::RunningCluster;
 
 /// The number of clusters, and the size of each.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Shape {
-    pub(crate) clusters: usize,
+pub struct Shape {
+    pub clusters: usize,
     /// Per cluster.
-    pub(crate) primaries: usize,
+    pub primaries: usize,
     /// Per primary.
-    pub(crate) replicas: usize,
+    pub replicas: usize,
 }
 
 impl Shape {
     /// Number of nodes of one cluster.
-    pub(crate) fn nodes(self) -> usize {
+    pub fn nodes(self) -> usize {
         self.primaries * (1 + self.replicas)
     }
 
@@ -57,19 +54,19 @@ impl Shape {
 
 /// Counts of the requests to a node, and the bytes of its replies.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct RequestCounts {
-    pub(crate) commands: u64,
+pub struct RequestCounts {
+    pub commands: u64,
     /// `INFO`, sent once in every poll.
-    pub(crate) infos: u64,
+    pub infos: u64,
     /// `CLUSTER NODES`
-    pub(crate) tables: u64,
+    pub tables: u64,
     /// `CLUSTER COUNTKEYSINSLOT`
-    pub(crate) counted_slots: u64,
-    pub(crate) bytes: u64,
+    pub counted_slots: u64,
+    pub bytes: u64,
 }
 
 /// The servers of all nodes, which run until this is dropped.
-pub(crate) struct Fleet {
+pub struct Fleet {
     shape: Shape,
     nodes: Vec<Arc<Node>>,
     server: Option<(oneshot::Sender<()>, JoinHandle<()>)>,
@@ -89,7 +86,7 @@ impl Fleet {
     ///
     /// # Errors
     /// An address is in use, or the limit of open files is too low.
-    pub(crate) fn start(shape: Shape, port: u16) -> Result<Self> {
+    pub fn start(shape: Shape, port: u16) -> Result<Self> {
         let listen = |place: usize| TcpListener::bind((address(place), port));
         let listeners = (0..shape.clusters * shape.nodes()).map(listen).collect::<Result<Vec<_>>>()?;
         let addresses = listeners.iter().map(TcpListener::local_addr).collect::<Result<Vec<_>>>()?;
@@ -114,35 +111,35 @@ impl Fleet {
     }
 
     /// The number of clusters, and the size of each.
-    pub(crate) fn shape(&self) -> Shape {
+    pub fn shape(&self) -> Shape {
         self.shape
     }
 
     /// Listen address of a node.
-    pub(crate) fn address(&self, node: usize) -> SocketAddr {
+    pub fn address(&self, node: usize) -> SocketAddr {
         self.nodes[node].address
     }
 
     /// Changes how the replies of a node deviate.
-    pub(crate) fn deviate(&self, node: usize, deviation: Deviation) {
+    pub fn deviate(&self, node: usize, deviation: Deviation) {
         let node = &self.nodes[node];
         node.cluster.lock().unwrap().deviate(node.number, deviation);
     }
 
     /// Lets all nodes report the traffic of a grown application: 60 commands, of which a few fail all the time.
-    pub(crate) fn add_application(&self) {
+    pub fn add_application(&self) {
         for node in &self.nodes {
             node.cluster.lock().unwrap().has_application = true;
         }
     }
 
     /// Requests to a node since the start.
-    pub(crate) fn heard(&self, node: usize) -> RequestCounts {
+    pub fn heard(&self, node: usize) -> RequestCounts {
         *self.nodes[node].heard.lock().unwrap()
     }
 
     /// Requests to all nodes since the start.
-    pub(crate) fn heard_by_all(&self) -> RequestCounts {
+    pub fn heard_by_all(&self) -> RequestCounts {
         let mut sum = RequestCounts::default();
         for node in &self.nodes {
             sum.add(*node.heard.lock().unwrap());

@@ -3,7 +3,7 @@
 use super::real_servers::Cluster;
 
 /// Adds 30 entries. The consumer `first` of the group `workers` reads 10 of them, and acknowledges none.
-pub(crate) fn fill_stream(cluster: &Cluster, owner: &str, key: &str) {
+pub fn fill_stream(cluster: &Cluster, owner: &str, key: &str) {
     let add = "for i = 1, 30 do redis.call('XADD', KEYS[1], '*', 'order', i) end return 1";
     assert_eq!(cluster.cli(owner, &["EVAL", add, "1", key]), "1");
     assert_eq!(cluster.cli(owner, &["XGROUP", "CREATE", key, "workers", "0"]), "OK");

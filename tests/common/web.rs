@@ -21,38 +21,38 @@ use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
 /// Longer than anything here takes, even on a busy machine: reached only when something hangs.
-pub(crate) const HANGS: Duration = Duration::from_secs(20);
-pub(crate) const HOUR: Duration = Duration::from_secs(3600);
+pub const HANGS: Duration = Duration::from_secs(20);
+pub const HOUR: Duration = Duration::from_secs(3600);
 
 /// The result of a poll without any node.
-pub(crate) fn result(cluster: &str, at: MonotonicTime) -> Arc<PollResult> {
+pub fn result(cluster: &str, at: MonotonicTime) -> Arc<PollResult> {
     let setup = AnalysisSettings { cluster: cluster.into(), interval: HOUR, ..AnalysisSettings::default() };
     Arc::new(analyze(&setup, &[], &mut History::default(), at, Duration::from_millis(3)))
 }
 
-pub(crate) fn now() -> MonotonicTime {
+pub fn now() -> MonotonicTime {
     MonotonicTime(SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_micros() as u64)
 }
 
 /// A running server, and the sending ends of its channels.
-pub(crate) struct Server {
-    pub(crate) address: SocketAddr,
-    pub(crate) clusters: Clusters,
-    pub(crate) exporter: Arc<ExporterMetrics>,
-    pub(crate) results: Vec<watch::Sender<Option<Arc<PollResult>>>>,
-    pub(crate) reloads: mpsc::Receiver<ReloadRequest>,
-    pub(crate) stop: Option<oneshot::Sender<()>>,
-    pub(crate) done: JoinHandle<()>,
+pub struct Server {
+    pub address: SocketAddr,
+    pub clusters: Clusters,
+    pub exporter: Arc<ExporterMetrics>,
+    pub results: Vec<watch::Sender<Option<Arc<PollResult>>>>,
+    pub reloads: mpsc::Receiver<ReloadRequest>,
+    pub stop: Option<oneshot::Sender<()>>,
+    pub done: JoinHandle<()>,
 }
 
 impl Server {
     /// The exporter's own metrics, read without a request.
-    pub(crate) fn own_metrics(&self) -> String {
+    pub fn own_metrics(&self) -> String {
         self.exporter.encode(None, WallClock::default())
     }
 
     /// The number of open connections, by its metric.
-    pub(crate) fn connections(&self) -> usize {
+    pub fn connections(&self) -> usize {
         let text = self.own_metrics();
         let value =
             text.lines().find_map(|line| line.strip_prefix("rediscluster_exporter_http_connections "));
@@ -60,7 +60,7 @@ impl Server {
     }
 }
 
-pub(crate) fn limits() -> ConnectionLimits {
+pub fn limits() -> ConnectionLimits {
     ConnectionLimits {
         max_connections: 64,
         max_unread_bytes: 32 << 20,
@@ -71,31 +71,31 @@ pub(crate) fn limits() -> ConnectionLimits {
     }
 }
 
-pub(crate) fn served_cluster(name: &str) -> (watch::Sender<Option<Arc<PollResult>>>, ServedCluster) {
+pub fn served_cluster(name: &str) -> (watch::Sender<Option<Arc<PollResult>>>, ServedCluster) {
     let (sender, receiver) = watch::channel(None);
     (sender, ServedCluster::new(name.into(), HOUR, receiver))
 }
 
 /// A cluster whose poll loop is stalled from the first moment.
-pub(crate) fn stalled(name: &str) -> ServedCluster {
+pub fn stalled(name: &str) -> ServedCluster {
     let (_, receiver) = watch::channel(Some(result(name, now())));
     ServedCluster::new(name.into(), Duration::ZERO, receiver)
 }
 
-pub(crate) async fn start(names: &[&str], limits: ConnectionLimits, lifecycle: bool) -> Server {
+pub async fn start(names: &[&str], limits: ConnectionLimits, lifecycle: bool) -> Server {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
     start_on(vec![listener], address, names, limits, lifecycle)
 }
 
 /// Starts a server for the cluster `a`, with access control by this file.
-pub(crate) async fn start_with_web_config(file: &Path, limits: ConnectionLimits) -> Server {
+pub async fn start_with_web_config(file: &Path, limits: ConnectionLimits) -> Server {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
     launch(vec![listener], address, &["a"], limits, false, Some(AccessControl::open(file).unwrap()))
 }
 
-pub(crate) fn start_on(
+pub fn start_on(
     listeners: Vec<TcpListener>,
     address: SocketAddr,
     names: &[&str],
@@ -131,23 +131,23 @@ fn launch(
 }
 
 #[derive(Debug)]
-pub(crate) struct Answer {
-    pub(crate) code: u16,
-    pub(crate) head: String,
-    pub(crate) body: Vec<u8>,
+pub struct Answer {
+    pub code: u16,
+    pub head: String,
+    pub body: Vec<u8>,
 }
 
 impl Answer {
-    pub(crate) fn text(&self) -> &str {
+    pub fn text(&self) -> &str {
         std::str::from_utf8(&self.body).unwrap()
     }
 
-    pub(crate) fn header(&self, name: &str) -> Option<&str> {
+    pub fn header(&self, name: &str) -> Option<&str> {
         let pairs = self.head.lines().filter_map(|line| line.split_once(": "));
         pairs.filter(|(key, _)| key.eq_ignore_ascii_case(name)).map(|(_, value)| value).next()
     }
 
-    pub(crate) fn unzipped(&self) -> String {
+    pub fn unzipped(&self) -> String {
         let mut text = String::new();
         flate2::read::GzDecoder::new(&*self.body).read_to_string(&mut text).unwrap();
         text
@@ -155,7 +155,7 @@ impl Answer {
 }
 
 /// Sends a request on a new connection, and reads until the server closes it.
-pub(crate) async fn send(address: SocketAddr, request: &str) -> Answer {
+pub async fn send(address: SocketAddr, request: &str) -> Answer {
     let mut stream = TcpStream::connect(address).await.unwrap();
     stream.write_all(request.as_bytes()).await.unwrap();
 
@@ -164,19 +164,19 @@ pub(crate) async fn send(address: SocketAddr, request: &str) -> Answer {
     answer(&bytes)
 }
 
-pub(crate) fn answer(bytes: &[u8]) -> Answer {
+pub fn answer(bytes: &[u8]) -> Answer {
     let end = bytes.windows(4).position(|four| four == b"\r\n\r\n").expect("a header");
     let head = String::from_utf8(bytes[..end].to_vec()).unwrap();
     let code = head.get(9..12).unwrap().parse().unwrap();
     Answer { code, head, body: bytes[end + 4..].to_vec() }
 }
 
-pub(crate) async fn ask(server: &Server, method: &str, path: &str, headers: &str) -> Answer {
+pub async fn ask(server: &Server, method: &str, path: &str, headers: &str) -> Answer {
     let request =
         format!("{method} {path} HTTP/1.1\r\nHost: exporter:19121\r\nConnection: close\r\n{headers}\r\n");
     send(server.address, &request).await
 }
 
-pub(crate) async fn get(server: &Server, path: &str) -> Answer {
+pub async fn get(server: &Server, path: &str) -> Answer {
     ask(server, "GET", path, "").await
 }

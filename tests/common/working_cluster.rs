@@ -7,14 +7,14 @@ use rce_analysis::poll_result::PollResult;
 use super::scenario::Analyzer;
 use super::simulated_cluster::Cluster;
 
-pub(crate) const MB: u64 = 1_000_000;
+pub const MB: u64 = 1_000_000;
 
 /// The replication offset of each node.
 const OFFSET: u64 = 900 * MB;
 
 /// The cluster after some seconds. Each shard has one replica, and neighbouring shards have different figures. The second replica has the worst fragmentation, and
 /// the third primary sends most bus messages. Each shard has 1000 reads a second, of which the first shard finds 95 %.
-pub(crate) fn simulate_work(shards: u16, seconds: u64) -> Cluster {
+pub fn simulate_work(shards: u16, seconds: u64) -> Cluster {
     let mut cluster = Cluster::healthy(shards, 1).later(Duration::from_secs(seconds));
     for shard in 1..=u64::from(shards) {
         let variant = (shard - 1) % 3;
@@ -59,12 +59,12 @@ pub(crate) fn simulate_work(shards: u16, seconds: u64) -> Cluster {
 }
 
 /// Lets the second replica fall behind its primary by this many bytes.
-pub(crate) fn add_lag(cluster: Cluster, bytes: u64) -> Cluster {
+pub fn add_lag(cluster: Cluster, bytes: u64) -> Cluster {
     cluster.offset("m2", OFFSET + 2 * bytes).offset("r2", OFFSET + bytes)
 }
 
 /// Polls the cluster `orders` every `interval` seconds until `end`, and returns the last result. `cluster` makes the state of a second.
-pub(crate) fn poll_until(end: u64, interval: u64, cluster: impl Fn(u64) -> Cluster) -> PollResult {
+pub fn poll_until(end: u64, interval: u64, cluster: impl Fn(u64) -> Cluster) -> PollResult {
     let mut analyzer = Analyzer::new();
     analyzer.setup.cluster = "orders".into();
     analyzer.setup.interval = Duration::from_secs(interval);

@@ -10,12 +10,11 @@
     reason = "a test fails by panicking, runs programs and reads clocks"
 )]
 
+extern crate common;
+
 mod checks;
-#[path = "../common/mod.rs"]
-#[allow(dead_code, unreachable_pub, reason = "each test program uses its part")]
-mod common;
 #[path = "../../fuzz/src/lib.rs"]
-#[allow(unreachable_pub, clippy::duplicate_mod, reason = "a crate of its own elsewhere")]
+#[allow(unreachable_pub, reason = "a crate of its own elsewhere")]
 mod fuzz;
 mod pastes;
 mod repair_decisions;

@@ -10,11 +10,10 @@
     reason = "a test fails by panicking, runs programs and reads clocks"
 )]
 
+extern crate common;
+
 mod alert_rules;
 mod changing_addresses;
-#[path = "../common/mod.rs"]
-#[allow(dead_code, unreachable_pub, reason = "each test program uses its part")]
-mod common;
 mod dashboards;
 mod deployment;
 mod generated;

@@ -10,8 +10,7 @@
     reason = "a test fails by panicking, runs programs and reads clocks"
 )]
 
-#[path = "../common/mod.rs"]
-#[allow(dead_code, unreachable_pub, reason = "each test program uses its part")]
-mod common;
+extern crate common;
+
 mod http;
 mod program;

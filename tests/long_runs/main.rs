@@ -12,12 +12,11 @@
     reason = "a test fails by panicking, runs programs and reads clocks"
 )]
 
+extern crate common;
+
 mod campaign;
 #[cfg(debug_assertions)]
 mod chaos_faults;
-#[path = "../common/mod.rs"]
-#[allow(dead_code, unreachable_pub, reason = "each test program uses its part")]
-mod common;
 mod exporter_kills;
 mod managed_services;
 mod owner_pages;

@@ -10,6 +10,8 @@
     reason = "a test fails by panicking, runs programs and reads clocks"
 )]
 
+extern crate common;
+
 /// Parts of the fault campaign.
 #[path = "../long_runs/campaign"]
 #[allow(dead_code, reason = "the test program `long_runs` uses all")]
@@ -17,9 +19,6 @@ mod campaign {
     pub(crate) mod bus;
     pub(crate) mod load;
 }
-#[path = "../common/mod.rs"]
-#[allow(dead_code, unreachable_pub, reason = "each test program uses its part")]
-mod common;
 mod daemon_events;
 #[path = "../long_runs/managed_services"]
 #[allow(dead_code, reason = "the test program `long_runs` uses all")]

@@ -8,15 +8,6 @@
     reason = "a test fails by panicking, runs programs and reads clocks"
 )]
 
-#[path = "../common"]
-#[allow(dead_code, unreachable_pub, reason = "each test program uses its part")]
-mod common {
-    pub(crate) mod exporter;
-    pub(crate) mod ports;
-    pub(crate) mod real_servers;
-    pub(crate) mod samples;
-}
-
 use common::exporter::Exporter;
 use common::real_servers::{Cluster, available, server};
 use common::samples::Samples;

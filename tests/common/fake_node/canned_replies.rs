@@ -6,7 +6,7 @@ use rce_cluster::commands::{CommandId, Replies};
 use rce_cluster::model::address::Address;
 use rce_cluster::model::reply::Reply;
 
-use crate::common::simulated_cluster::Cluster;
+use crate::simulated_cluster::Cluster;
 
 /// Replies by command in capitals.
 pub type CannedReplies = BTreeMap<String, Reply>;
@@ -16,7 +16,7 @@ fn bulk(text: &str) -> Reply {
 }
 
 /// The replies of a primary in a healthy cluster. Its node table has only loopback addresses, because a poll connects to them.
-pub fn healthy() -> CannedReplies {
+pub(super) fn healthy() -> CannedReplies {
     // With a run id of its own, it is never taken for a process in the simulated cluster of a test.
     let mut cluster = Cluster::healthy(3, 1).info("m1", "run_id", "3dcbec8f41107646b95c19a135f0f8edc52cb32c");
     for (port, name) in (22_000..).zip(cluster.names()) {
@@ -54,7 +54,7 @@ pub fn answers(replies: &Replies) -> CannedReplies {
 }
 
 /// The reply to the longest known prefix of a command, or an error.
-pub fn answer(answers: &CannedReplies, words: &[String]) -> Reply {
+pub(super) fn answer(answers: &CannedReplies, words: &[String]) -> Reply {
     let upper: Vec<String> = words.iter().map(|word| word.to_uppercase()).collect();
     if upper[0] == "PING" && !answers.contains_key("PING") {
         return words.get(1).map_or_else(|| Reply::Status("PONG".into()), |word| bulk(word));

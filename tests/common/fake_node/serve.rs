@@ -14,9 +14,9 @@ use tokio_rustls::TlsAcceptor;
 
 use super::canned_replies::answer;
 use super::{Fault, State};
-use crate::common::resp::take_request;
+use crate::resp::take_request;
 
-pub enum Listening {
+pub(super) enum Listening {
     Tcp(TcpListener, SocketAddr),
     Unix(UnixListener),
 }
@@ -27,7 +27,12 @@ impl<T: AsyncRead + AsyncWrite + Unpin + Send> Wire for T {}
 type Shared = Arc<Mutex<State>>;
 type Changes = watch::Receiver<()>;
 
-pub async fn serve(mut at: Listening, acceptor: Option<TlsAcceptor>, state: Shared, mut changes: Changes) {
+pub(super) async fn serve(
+    mut at: Listening,
+    acceptor: Option<TlsAcceptor>,
+    state: Shared,
+    mut changes: Changes,
+) {
     let mut clients = JoinSet::new();
     loop {
         if fault(&state) == Some(Fault::Refuse) {

@@ -22,7 +22,7 @@ const CHANGES: [&str; 5] = [" SHUTDOWN", " KILL", " CLUSTER RESET", " CLUSTER RE
 
 /// Why `repair` would refuse the first operation of a list. Saves and settings change no role, so the operation after them is decided,
 /// too. Nothing can be decided after a step that changes the cluster in another way.
-pub(crate) fn find_refusal(steps: &[MarkedStep], view: &ClusterView) -> Option<String> {
+pub fn find_refusal(steps: &[MarkedStep], view: &ClusterView) -> Option<String> {
     for step in steps.iter().filter(|step| !is_choice_of_copy(step)) {
         for call in &step.calls {
             // A step replaces characters that no real host name has, and no real host is named like a URL.
@@ -49,7 +49,7 @@ pub(crate) fn find_refusal(steps: &[MarkedStep], view: &ClusterView) -> Option<S
 
 /// Whether a step lets the person choose the files of a replica. The promotion in that step is only for a replica that the person
 /// has started.
-pub(crate) fn is_choice_of_copy(step: &MarkedStep) -> bool {
+pub fn is_choice_of_copy(step: &MarkedStep) -> bool {
     step.procedures.last() == Some(&"choose-the-newer-copy")
 }
 
@@ -72,7 +72,7 @@ fn is_running(node: &Member) -> bool {
 }
 
 /// The decision of an operation, as far as a poll shows it. What only a further command shows, such as hidden keys, is taken as empty.
-pub(crate) fn decide(operation: &Operation, view: &ClusterView) -> Result<(), String> {
+pub fn decide(operation: &Operation, view: &ClusterView) -> Result<(), String> {
     let find =
         |name: &String| find_node(view, name).map(|node| node.id).map_err(|refusal| refusal.to_string());
     let find_all = |names: &[String]| names.iter().map(find).collect::<Result<Vec<_>, _>>();

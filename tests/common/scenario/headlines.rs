@@ -13,7 +13,7 @@ const ORDINARY_ADDRESS: &str = "10.0.0.1:6379";
 /// Share of the words of a headline from which a sentence repeats it.
 const REPEATED_SHARE: f64 = 0.8;
 
-pub(crate) fn assert_headlines_follow_the_rules(result: &PollResult) {
+pub fn assert_headlines_follow_the_rules(result: &PollResult) {
     for check_result in result.problems.check_results() {
         let code = check_result.check.code;
         for finding in check_result.state.findings() {

@@ -9,7 +9,7 @@ use rce_diagnosis::advice;
 
 /// Creates the file `MARK` in whichever way it is left unquoted: bare, in double quotes, in single quotes that its own quotes
 /// cancel, or in a program of `sed`. Node tables allow no spaces or commas in a name.
-pub(crate) const HOSTILE: &str = "x$(>MARK)`>MARK`;>MARK;'$(>MARK)'\"$(>MARK)\"/wMARK&\\";
+pub const HOSTILE: &str = "x$(>MARK)`>MARK`;>MARK;'$(>MARK)'\"$(>MARK)\"/wMARK&\\";
 
 /// The programs in the commands of runbooks that need a server or the network. Each prints a line that is also a key. A `grep`
 /// that finds everything ends each loop that waits.
@@ -20,7 +20,7 @@ const STUBS: &str = "for name in redis-cli redis-cluster-exporter getent openssl
 static TRIED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
 
 /// Runs all commands for the findings that contain a hostile name.
-pub(crate) fn assert_names_stay_text(result: &PollResult) {
+pub fn assert_names_stay_text(result: &PollResult) {
     let mut lines = Vec::from_iter(result.notes.iter().flat_map(|note| note.shell_commands.clone()));
     for check_result in result.problems.check_results() {
         for finding in check_result.state.findings().iter().take(2) {
@@ -41,7 +41,7 @@ pub(crate) fn assert_names_stay_text(result: &PollResult) {
 }
 
 /// Runs a command line with stubs, and with all of its conditions true.
-pub(crate) fn assert_runs_no_name(line: &str) {
+pub fn assert_runs_no_name(line: &str) {
     let directory = tempfile::tempdir().unwrap();
     // One slot shows as much as thousands.
     let unconditional = line.replace(" && ", " ; ");

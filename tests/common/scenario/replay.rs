@@ -1,5 +1,5 @@
 //! Replays every scenario of the checks as an exporter sees it that starts in the middle: without any history, and with the state
-//! that the one before it saved. [`Replay::compare`] fails if such an exporter takes something for fine or gives harmful advice.
+//! that the one before it saved. `Replay::compare` fails if such an exporter takes something for fine or gives harmful advice.
 
 use std::collections::BTreeSet;
 
@@ -130,7 +130,7 @@ impl Replay {
 }
 
 /// The history of an exporter that starts at this time with the state file of another one; `None` if that has no state to save.
-pub(crate) fn restart(history: &History, now: MonotonicTime) -> Option<History> {
+pub fn restart(history: &History, now: MonotonicTime) -> Option<History> {
     let seeds = [Target::Unix("/seed".into())];
     let file = history.to_state(&seeds)?.to_bytes().expect("a file");
     let state = SavedState::from_bytes(&file, Default::default()).expect("a valid file");

@@ -1,6 +1,6 @@
 //! Replays restarts and replaced nodes with shifted polls. The diagnosis must not depend on when a poll falls.
 //!
-//! [`ShiftedPolls`] accompanies every scenario. [`poll_at_every_offset`] is for scenarios that describe each second.
+//! `ShiftedPolls` accompanies every scenario. [`poll_at_every_offset`] is for scenarios that describe each second.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -14,7 +14,7 @@ use rce_cluster::model::errors::QueryError;
 use rce_cluster::model::finding::Placeholder;
 
 use super::{Analyzer, CheckedPoll};
-use crate::common::simulated_cluster::Cluster;
+use crate::simulated_cluster::Cluster;
 
 /// Number of polls for which each replay is followed.
 const FOLLOWED_POLLS: usize = 4;
@@ -132,7 +132,7 @@ fn refuse_connection(replies: &[Replies], node: &Target) -> Vec<Replies> {
 
 /// Polls a cluster every five seconds up to the `last` one, once for each second at which the polls can begin. Fails unless all runs
 /// end with the same diagnosis. Returns the last result of each run, and the checks of which any run had an alert that notifies.
-pub(crate) fn poll_at_every_offset(
+pub fn poll_at_every_offset(
     last: u64,
     cluster_at: impl Fn(u64) -> Cluster,
 ) -> (Vec<CheckedPoll>, BTreeSet<&'static str>) {

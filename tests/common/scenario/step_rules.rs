@@ -5,10 +5,10 @@ use std::sync::LazyLock;
 
 use rce_cluster::model::finding::{Finding, Placeholder};
 
-use crate::common::recommended_commands::{CHANGING, HARMLESS};
+use crate::recommended_commands::{CHANGING, HARMLESS};
 
 /// Placeholders that only the reader can fill in: a server that does not exist yet, a backup, a file, a choice.
-pub(crate) const FILLED_IN_BY_READER: &str =
+pub const FILLED_IN_BY_READER: &str =
     "BACKUP_HOST BACKUP_PORT CLIENT_ID FILE GROUP KEY NEW_HOST NEW_PORT PID RULES USER YOUR";
 
 /// Words in capitals that are no placeholders: abbreviations, arguments of commands, and a part of the hostile names.
@@ -28,7 +28,7 @@ const INTERPRETERS: [&str; 12] =
     ["!", "{", "bash", "case", "eval", "for", "if", "sh", "until", "watch", "while", "xargs"];
 
 /// Returns the first word in capitals that is neither a known word nor a value of the finding.
-pub(crate) fn find_placeholder(text: &str, finding: &Finding) -> Option<String> {
+pub fn find_placeholder(text: &str, finding: &Finding) -> Option<String> {
     let mut known = vec![FILLED_IN_BY_READER, NO_PLACEHOLDERS];
     // Elsewhere these two arguments are roles.
     if text.contains("CLUSTER SETSLOT") || text.contains("CLUSTER MIGRATESLOTS") {
@@ -58,12 +58,12 @@ fn split_words(text: &str) -> impl Iterator<Item = &str> {
 }
 
 /// Returns Markdown with a word in place of each piece of code.
-pub(crate) fn remove_code(markdown: &str) -> String {
+pub fn remove_code(markdown: &str) -> String {
     Vec::from_iter(markdown.split('`').step_by(2)).join("code")
 }
 
 /// Returns a command line as a shell reads it: without its comment, and with `q` in place of each character that is quoted.
-pub(crate) fn remove_quoted(line: &str) -> String {
+pub fn remove_quoted(line: &str) -> String {
     let mut out = String::new();
     let mut quote = None;
     let mut chars = line.chars();
@@ -83,7 +83,7 @@ pub(crate) fn remove_quoted(line: &str) -> String {
 }
 
 /// Returns what makes a command line more than one program with its arguments. `timeout SECONDS` may precede the program.
-pub(crate) fn find_shell_syntax(line: &str) -> Option<String> {
+pub fn find_shell_syntax(line: &str) -> Option<String> {
     let line = remove_quoted(line);
     if let Some(c) = line.chars().find(|c| "|&;<>()$`'\"\n".contains(*c)) {
         return Some(c.to_string());

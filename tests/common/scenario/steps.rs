@@ -28,12 +28,12 @@ static PASSED: Mutex<BTreeSet<u64>> = Mutex::new(BTreeSet::new());
 static REACHED: Mutex<BTreeSet<(&str, &str)>> = Mutex::new(BTreeSet::new());
 
 /// Returns the checks and situations whose steps have been checked in this process.
-pub(crate) fn list_reached_situations() -> BTreeSet<(&'static str, &'static str)> {
+pub fn list_reached_situations() -> BTreeSet<(&'static str, &'static str)> {
     REACHED.lock().unwrap().clone()
 }
 
 /// Fails unless each finding has steps that can be followed, and each command of a note is one program.
-pub(crate) fn assert_steps_can_be_followed(result: &PollResult) {
+pub fn assert_steps_can_be_followed(result: &PollResult) {
     for line in result.notes.iter().flat_map(|note| &note.shell_commands) {
         assert_eq!(find_shell_syntax(line), None, "not one program: {line}");
     }

@@ -29,7 +29,7 @@ thread_local! {
 }
 
 /// Adds the result of a poll to the transcript of the running test, with the state file that `history` would give.
-pub(crate) fn add_poll(result: &PollResult, history: &History) {
+pub fn add_poll(result: &PollResult, history: &History) {
     if DIRECTORY.is_none() {
         return;
     }
@@ -54,7 +54,7 @@ pub(crate) fn add_poll(result: &PollResult, history: &History) {
 }
 
 /// Adds texts with their names to the transcript of the running test.
-pub(crate) fn add_entry(parts: impl IntoIterator<Item = (&'static str, String)>) {
+pub fn add_entry(parts: impl IntoIterator<Item = (&'static str, String)>) {
     let Some(directory) = &*DIRECTORY else { return };
 
     let mut entry = String::from("==== entry\n");

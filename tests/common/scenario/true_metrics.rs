@@ -25,7 +25,7 @@ const SAME_VALUES: [(&str, &str, &str); 8] = [
 ];
 
 /// The sum of all series of a metric that the exporter computes, for the cluster or one node. Encoding each poll would take too long.
-pub(crate) fn read_metric(result: &PollResult, name: &str, node: Option<&str>) -> Option<f64> {
+pub fn read_metric(result: &PollResult, name: &str, node: Option<&str>) -> Option<f64> {
     let metric =
         all_metrics().find(|metric| metric.name == name).unwrap_or_else(|| panic!("no metric {name}"));
 

@@ -20,32 +20,32 @@ impl Cluster {
     // Processes.
 
     /// Ends a process: connections are refused, the peers' links to it are down. No peer has flagged it yet.
-    pub(crate) fn kill(self, name: &str) -> Self {
+    pub fn kill(self, name: &str) -> Self {
         self.hide(name).everywhere(name, |row| row.link_up = false)
     }
 
     /// Refuses connections of the exporter only; the peers still reach the node.
-    pub(crate) fn hide(self, name: &str) -> Self {
+    pub fn hide(self, name: &str) -> Self {
         self.silent(name, QueryError::Connect("Connection refused (os error 111)".to_owned()))
     }
 
     /// Accepts connections and never replies.
-    pub(crate) fn hang(self, name: &str) -> Self {
+    pub fn hang(self, name: &str) -> Self {
         self.silent(name, QueryError::Timeout { during: "reading the replies", after_ms: 2000 })
     }
 
     /// Drops the packets of the exporter.
-    pub(crate) fn black_hole(self, name: &str) -> Self {
+    pub fn black_hole(self, name: &str) -> Self {
         self.silent(name, QueryError::Timeout { during: "connecting", after_ms: 2000 })
     }
 
     /// Rejects the login of the exporter.
-    pub(crate) fn lock_out(self, name: &str) -> Self {
+    pub fn lock_out(self, name: &str) -> Self {
         self.silent(name, QueryError::Auth("WRONGPASS invalid username-password pair".into()))
     }
 
     /// Makes queries of the node fail with this error.
-    pub(crate) fn silent(self, name: &str, why: QueryError) -> Self {
+    pub fn silent(self, name: &str, why: QueryError) -> Self {
         self.with(name, |node| {
             if node.process != Process::Gone {
                 node.process = Process::Silent(why);
@@ -54,12 +54,12 @@ impl Cluster {
     }
 
     /// Sets a node to loading its dataset. Like Redis, it then refuses the commands that need the dataset.
-    pub(crate) fn loading(self, name: &str) -> Self {
+    pub fn loading(self, name: &str) -> Self {
         self.with(name, |node| node.process = Process::Loading).info(name, "loading", "1")
     }
 
     /// Starts a node again. It replies, and as a replica it has all data of its primary.
-    pub(crate) fn started(self, name: &str) -> Self {
+    pub fn started(self, name: &str) -> Self {
         let started = self.with(name, |node| {
             node.process = Process::CannedReplies;
             node.link = Link::Up;
@@ -73,36 +73,36 @@ impl Cluster {
     }
 
     /// Sets a node to running a script: it refuses every command.
-    pub(crate) fn busy(self, name: &str) -> Self {
+    pub fn busy(self, name: &str) -> Self {
         self.with(name, |node| node.process = Process::Busy)
     }
 
     /// Refuses one command with this error: `NOPERM …`, `ERR unknown command …`.
-    pub(crate) fn refuse(self, name: &str, command: CommandId, error: &str) -> Self {
+    pub fn refuse(self, name: &str, command: CommandId, error: &str) -> Self {
         self.with(name, |node| {
             node.refused.insert(command, error.to_owned());
         })
     }
 
     /// Delays the query of a node within the poll.
-    pub(crate) fn asked_late(self, name: &str, by: Duration) -> Self {
+    pub fn asked_late(self, name: &str, by: Duration) -> Self {
         self.with(name, |node| node.late = by)
     }
 
     /// Sets a node's clock ahead of the exporter's.
-    pub(crate) fn clock_ahead(self, name: &str, by: Duration) -> Self {
+    pub fn clock_ahead(self, name: &str, by: Duration) -> Self {
         self.with(name, |node| node.ahead = by)
     }
 
     /// Sets a node's clock back. The pongs in its node table are from before that.
-    pub(crate) fn clock_set_back(self, name: &str, by: Duration) -> Self {
+    pub fn clock_set_back(self, name: &str, by: Duration) -> Self {
         self.with(name, |node| node.set_back = by)
     }
 
     // Views.
 
     /// Sets the flag (none, PFAIL or FAIL) that one node shows for another.
-    pub(crate) fn seen_from(self, viewer: &str, name: &str, health: FailureFlag) -> Self {
+    pub fn seen_from(self, viewer: &str, name: &str, health: FailureFlag) -> Self {
         self.told(viewer, name, |row| {
             row.health = health;
             row.link_up = row.link_up && health == FailureFlag::NotFlagged;
@@ -110,7 +110,7 @@ impl Cluster {
     }
 
     /// Sets the flag that all other nodes show for a node.
-    pub(crate) fn seen_by_all(mut self, name: &str, health: FailureFlag) -> Self {
+    pub fn seen_by_all(mut self, name: &str, health: FailureFlag) -> Self {
         for viewer in self.names() {
             if viewer != name {
                 self = self.seen_from(&viewer, name, health);
@@ -121,7 +121,7 @@ impl Cluster {
 
     /// Cuts the cluster bus between these nodes and the rest. The side with the majority of voting primaries flags the
     /// other FAIL; the minority can only flag PFAIL.
-    pub(crate) fn split(mut self, side: &[&str]) -> Self {
+    pub fn split(mut self, side: &[&str]) -> Self {
         let voters = |inside: bool| {
             let voter = |(name, row): &(&String, &Row)| {
                 side.contains(&name.as_str()) == inside && row.primary.is_none() && !row.slots.is_empty()
@@ -144,14 +144,14 @@ impl Cluster {
     }
 
     /// Removes a node from the node table of another.
-    pub(crate) fn forget(self, viewer: &str, name: &str) -> Self {
+    pub fn forget(self, viewer: &str, name: &str) -> Self {
         self.with(viewer, |node| {
             node.unknown.insert(name.to_owned());
         })
     }
 
     /// Splits the cluster in two: these nodes and the others do not know each other.
-    pub(crate) fn strangers(mut self, side: &[&str]) -> Self {
+    pub fn strangers(mut self, side: &[&str]) -> Self {
         for viewer in self.names() {
             for name in self.names() {
                 if side.contains(&viewer.as_str()) != side.contains(&name.as_str()) {
@@ -163,44 +163,44 @@ impl Cluster {
     }
 
     /// Ends a process; its address is missing in all node tables (`noaddr`).
-    pub(crate) fn noaddr(self, name: &str) -> Self {
+    pub fn noaddr(self, name: &str) -> Self {
         self.kill(name).everywhere(name, |row| row.address = None)
     }
 
     /// Starts a new node `by` at the address of a node that lost its files. The new one knows no other node. The peers
     /// have not noticed yet; once they have, the old node is [`Cluster::noaddr`].
-    pub(crate) fn replace(mut self, name: &str, by: &str) -> Self {
+    pub fn replace(mut self, name: &str, by: &str) -> Self {
         let address = self.address(name);
         self.insert(by, None, 0);
         self.at(by, &address).strangers(&[by]).kill(name).remove(name)
     }
 
     /// Stops querying a node, as the exporter does when no node table has it any more.
-    pub(crate) fn remove(self, name: &str) -> Self {
+    pub fn remove(self, name: &str) -> Self {
         self.with(name, |node| node.process = Process::Gone)
     }
 
     /// Adds a primary without slots, known to all nodes.
-    pub(crate) fn join(mut self, name: &str) -> Self {
+    pub fn join(mut self, name: &str) -> Self {
         self.insert(name, None, 0);
         self
     }
 
     /// Adds a replica of `primary`, known to all nodes.
-    pub(crate) fn join_replica(mut self, name: &str, primary: &str) -> Self {
+    pub fn join_replica(mut self, name: &str, primary: &str) -> Self {
         let epoch = self.row(primary).epoch;
         self.insert(name, Some(primary.to_owned()), epoch);
         self
     }
 
     /// Moves a node to another address, which all node tables have.
-    pub(crate) fn at(self, name: &str, address: &Address) -> Self {
+    pub fn at(self, name: &str, address: &Address) -> Self {
         self.with(name, |node| node.address = address.clone())
             .everywhere(name, |row| row.address = Some(address.clone()))
     }
 
     /// Sets the host name that a node announces.
-    pub(crate) fn hostname(self, name: &str, host: &str) -> Self {
+    pub fn hostname(self, name: &str, host: &str) -> Self {
         self.everywhere(name, |row| row.hostname = Some(host.to_owned()))
     }
 
@@ -208,7 +208,7 @@ impl Cluster {
 
     /// Fails over to a replica, in all node tables. The old primary becomes its replica, or a failed primary without
     /// slots if its process does not reply.
-    pub(crate) fn promote(self, name: &str) -> Self {
+    pub fn promote(self, name: &str) -> Self {
         let old = self.rows[name].primary.clone().unwrap_or_else(|| panic!("{name} is no replica"));
         let row = self.rows[&old].clone();
         let gone = matches!(self.nodes[&old].process, Process::Silent(_) | Process::Gone);
@@ -234,7 +234,7 @@ impl Cluster {
     }
 
     /// Makes a node claim slots as a primary with a new epoch, in its own node table only.
-    pub(crate) fn claims(mut self, name: &str, slots: RangeInclusive<u16>) -> Self {
+    pub fn claims(mut self, name: &str, slots: RangeInclusive<u16>) -> Self {
         self.current_epoch += 1;
         let epoch = self.current_epoch;
         self.told(name, name, |row| {
@@ -245,12 +245,12 @@ impl Cluster {
     }
 
     /// Assigns slots to one primary, in all node tables.
-    pub(crate) fn assign(self, name: &str, slots: RangeInclusive<u16>) -> Self {
+    pub fn assign(self, name: &str, slots: RangeInclusive<u16>) -> Self {
         self.unassign(slots.clone()).everywhere(name, |row| row.slots = row.slots.union(&set(slots.clone())))
     }
 
     /// Removes slots from their primaries, in all node tables.
-    pub(crate) fn unassign(mut self, slots: RangeInclusive<u16>) -> Self {
+    pub fn unassign(mut self, slots: RangeInclusive<u16>) -> Self {
         let slots = set(slots);
         for name in self.names() {
             self = self.everywhere(&name, |row| row.slots = row.slots.difference(&slots));
@@ -259,7 +259,7 @@ impl Cluster {
     }
 
     /// Sets the configuration epoch of a node, in all node tables.
-    pub(crate) fn epoch(mut self, name: &str, epoch: u64) -> Self {
+    pub fn epoch(mut self, name: &str, epoch: u64) -> Self {
         self.current_epoch = self.current_epoch.max(epoch);
         self.everywhere(name, |row| row.epoch = epoch)
     }
@@ -267,22 +267,22 @@ impl Cluster {
     // Migrations.
 
     /// Opens a slot with SETSLOT on both ends of the migration.
-    pub(crate) fn open_slot(self, slot: u16, source: &str, target: &str) -> Self {
+    pub fn open_slot(self, slot: u16, source: &str, target: &str) -> Self {
         self.migrating(source, slot, target).importing(target, slot, source)
     }
 
     /// Opens a slot with SETSLOT on the source only.
-    pub(crate) fn migrating(self, name: &str, slot: u16, target: &str) -> Self {
+    pub fn migrating(self, name: &str, slot: u16, target: &str) -> Self {
         self.with(name, |node| node.open.push((slot, SlotDirection::Migrating, target.to_owned())))
     }
 
     /// Opens a slot with SETSLOT on the target only.
-    pub(crate) fn importing(self, name: &str, slot: u16, source: &str) -> Self {
+    pub fn importing(self, name: &str, slot: u16, source: &str) -> Self {
         self.with(name, |node| node.open.push((slot, SlotDirection::Importing, source.to_owned())))
     }
 
     /// Adds an atomic slot migration to the log of both ends; `state` as the server writes it.
-    pub(crate) fn atomic(self, source: &str, target: &str, slots: RangeInclusive<u16>, state: &str) -> Self {
+    pub fn atomic(self, source: &str, target: &str, slots: RangeInclusive<u16>, state: &str) -> Self {
         assert!(self.server != Server::Redis72, "Redis 7.2 has no atomic migration: call server() first");
 
         let entry = Atomic {
@@ -297,7 +297,7 @@ impl Cluster {
 
     /// Changes the state of all atomic migrations in the log of one node; without a state the log is empty, as after a
     /// restart.
-    pub(crate) fn migration_log(self, name: &str, state: Option<&str>) -> Self {
+    pub fn migration_log(self, name: &str, state: Option<&str>) -> Self {
         self.with(name, |node| match state {
             Some(state) => {
                 for entry in &mut node.migrations {
@@ -309,7 +309,7 @@ impl Cluster {
     }
 
     /// Sets the reply of a node to COUNTKEYSINSLOT.
-    pub(crate) fn key_count(self, name: &str, slot: u16, keys: u64) -> Self {
+    pub fn key_count(self, name: &str, slot: u16, keys: u64) -> Self {
         self.with(name, |node| {
             node.key_counts.insert(slot, keys);
         })
@@ -318,42 +318,42 @@ impl Cluster {
     // Values.
 
     /// Sets the replication offset of a node.
-    pub(crate) fn offset(self, name: &str, offset: u64) -> Self {
+    pub fn offset(self, name: &str, offset: u64) -> Self {
         self.with(name, |node| node.offset = offset)
     }
 
     /// Sets the state of a replica's replication link.
-    pub(crate) fn link(self, name: &str, link: Link) -> Self {
+    pub fn link(self, name: &str, link: Link) -> Self {
         self.with(name, |node| node.link = link)
     }
 
     /// Sets a field of INFO; adds it if it does not exist.
-    pub(crate) fn info(self, name: &str, key: &str, value: &str) -> Self {
+    pub fn info(self, name: &str, key: &str, value: &str) -> Self {
         self.with(name, |node| node.info.push((key.to_owned(), value.to_owned())))
     }
 
     /// Sets a field of CLUSTER INFO; adds it if it does not exist.
-    pub(crate) fn cluster_info(self, name: &str, key: &str, value: &str) -> Self {
+    pub fn cluster_info(self, name: &str, key: &str, value: &str) -> Self {
         self.with(name, |node| node.cluster_info.push((key.to_owned(), value.to_owned())))
     }
 
     /// Replaces all changed fields of INFO.
-    pub(crate) fn renew_info(self, name: &str, fields: Vec<(String, String)>) -> Self {
+    pub fn renew_info(self, name: &str, fields: Vec<(String, String)>) -> Self {
         self.with(name, |node| node.info = fields)
     }
 
     /// Sets fields of CLUSTER INFO, and drops their earlier values.
-    pub(crate) fn renew_cluster_info(self, name: &str, fields: &[(String, String)]) -> Self {
+    pub fn renew_cluster_info(self, name: &str, fields: &[(String, String)]) -> Self {
         self.with(name, |node| put(&mut node.cluster_info, fields))
     }
 
     /// Adds a user to a node. All nodes have the user `default`.
-    pub(crate) fn user(self, name: &str, user: &str) -> Self {
+    pub fn user(self, name: &str, user: &str) -> Self {
         self.with(name, |node| node.users.push(user.to_owned()))
     }
 
     /// Changes a setting of a node.
-    pub(crate) fn setting(self, name: &str, key: &str, value: &str) -> Self {
+    pub fn setting(self, name: &str, key: &str, value: &str) -> Self {
         assert!(QUERIED_SETTINGS.contains(&key), "{key} is not a setting that the exporter reads");
         self.with(name, |node| {
             node.settings.insert(key.to_owned(), value.to_owned());

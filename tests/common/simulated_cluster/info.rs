@@ -9,7 +9,7 @@ use rce_cluster::model::reply::Reply;
 
 use super::replies::Shared;
 use super::{Atomic, Cluster, Link, Node, Server, node_id};
-use crate::common::healthy_settings::HEALTHY_SETTINGS;
+use crate::healthy_settings::HEALTHY_SETTINGS;
 
 /// INFO of an idle Redis 7.2 primary, without the lines of its replication section.
 const INFO: &str = include_str!("info.txt");

@@ -23,7 +23,7 @@ const TOOK: Duration = Duration::from_micros(900);
 const RESPONSE: Duration = Duration::from_micros(200);
 
 /// Parts of the replies that are equal on all nodes, rendered once.
-pub(crate) struct Shared {
+pub struct Shared {
     /// Lines of CLUSTER NODES by node name, without `myself`.
     lines: BTreeMap<String, String>,
     /// The counts of CLUSTER INFO for a node table without changes.
@@ -45,18 +45,18 @@ struct Counts {
 
 impl Cluster {
     /// The replies of every node in one poll, in the order of the names.
-    pub(crate) fn replies(&self) -> Vec<Replies> {
+    pub fn replies(&self) -> Vec<Replies> {
         let shared = self.shared();
         let asked = self.nodes.iter().filter(|(_, node)| node.process != Process::Gone);
         asked.map(|(name, _)| self.node_replies(name, &shared)).collect()
     }
 
     /// The replies of one node.
-    pub(crate) fn replies_of(&self, name: &str) -> Replies {
+    pub fn replies_of(&self, name: &str) -> Replies {
         self.node_replies(name, &self.shared())
     }
 
-    pub(crate) fn shared(&self) -> Shared {
+    pub fn shared(&self) -> Shared {
         let mut replicas: BTreeMap<String, Vec<String>> = BTreeMap::new();
         for (name, node) in &self.nodes {
             // A replica that only the exporter does not reach stays connected.
@@ -125,7 +125,7 @@ impl Cluster {
     }
 
     /// The reply of one node to one command.
-    pub(crate) fn reply(&self, name: &str, command_id: CommandId, shared: &Shared) -> Arc<Reply> {
+    pub fn reply(&self, name: &str, command_id: CommandId, shared: &Shared) -> Arc<Reply> {
         let node = &self.nodes[name];
         if let Some(error) = self.refusal(node, command_id) {
             return Arc::new(Reply::error(&error));

@@ -6,11 +6,11 @@ use rce_cluster::model::cluster_nodes::FailureFlag;
 use rce_cluster::model::slots::SlotSet;
 
 use super::Shape;
-use crate::common::simulated_cluster::Cluster;
+use crate::simulated_cluster::Cluster;
 
 /// How the replies of one node deviate from those of a healthy one. Other nodes are given by their number in the cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Deviation {
+pub enum Deviation {
     /// The node is healthy.
     None,
     /// Flags that node PFAIL. CLUSTER INFO shows this for a primary, not for a replica.

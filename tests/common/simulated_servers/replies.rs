@@ -10,7 +10,7 @@ use rce_cluster::model::time::MonotonicTime;
 
 use super::workload::{KEYS_PER_SLOT, Workload};
 use super::{Deviation, Shape, now};
-use crate::common::simulated_cluster::{Cluster, Shared};
+use crate::simulated_cluster::{Cluster, Shared};
 
 /// For how many seconds the parts that all nodes share are reused. The pongs in the node tables grow older in that time.
 const SHARED_SECONDS: f64 = 1.0;

@@ -11,7 +11,7 @@ use tokio::task::JoinSet;
 use tokio::time::sleep;
 
 use super::{Deviation, Node, RequestCounts};
-use crate::common::resp::take_request;
+use crate::resp::take_request;
 
 /// Serves all nodes on one thread until the sender of `stopped` is dropped.
 pub(super) fn until(stopped: oneshot::Receiver<()>, nodes: Vec<(Bound, Arc<Node>)>) {

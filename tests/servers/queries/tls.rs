@@ -1,7 +1,6 @@
 //! TLS connections to nodes, with certificates generated here.
 
-use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::path::Path;
 
 use crate::common::authority::Authority;
 use crate::common::fake_node::{FakeNode, Fault};
@@ -10,48 +9,8 @@ use rce_cluster::model::address::{Address, Target};
 use rce_cluster::model::errors::QueryError;
 use rce_cluster::model::reply::Reply;
 use rce_cluster::model::time::WallTime;
-use rce_polling::config::tls_files::crypto_provider;
 use rce_polling::config::{Cluster, Tls};
-use rustls::pki_types::PrivateKeyDer;
-use rustls::pki_types::pem::PemObject;
-use rustls::server::WebPkiClientVerifier;
-use rustls::{RootCertStore, ServerConfig};
 use tokio::net::{TcpListener, TcpStream};
-
-impl Authority {
-    /// A server with a certificate for this name. With `mutual`, clients must present a certificate of this authority.
-    pub(super) fn server(&self, name: &str, mutual: bool) -> ServerConfig {
-        self.server_with(self.issue("server", name), mutual)
-    }
-
-    /// A server with the certificate and key in these files. With `mutual`, clients must present a certificate of this authority.
-    pub(super) fn server_with(
-        &self,
-        (cert_file, key_file): (PathBuf, PathBuf),
-        mutual: bool,
-    ) -> ServerConfig {
-        let provider = Arc::new(crypto_provider());
-        let builder = ServerConfig::builder_with_provider(provider.clone())
-            .with_safe_default_protocol_versions()
-            .unwrap();
-        let builder = if mutual {
-            let mut roots = RootCertStore::empty();
-            roots.add(self.issuer.der().clone()).unwrap();
-            let verifier =
-                WebPkiClientVerifier::builder_with_provider(Arc::new(roots), provider).build().unwrap();
-            builder.with_client_cert_verifier(verifier)
-        } else {
-            builder.with_no_client_auth()
-        };
-
-        let certificate = rustls::pki_types::CertificateDer::from_pem_file(cert_file).unwrap();
-        builder.with_single_cert(vec![certificate], PrivateKeyDer::from_pem_file(key_file).unwrap()).unwrap()
-    }
-
-    pub(super) fn trusted(&self) -> Tls {
-        Tls { ca_file: Some(self.path("ca.pem")), ..Tls::default() }
-    }
-}
 
 fn client(tls: Tls, node: &FakeNode) -> TestClient {
     TestClient::with_timeout(
