@@ -11,8 +11,6 @@
     reason = "measures time, and an environment variable chooses the server"
 )]
 
-extern crate common;
-
 #[path = "measure"]
 #[allow(dead_code, reason = "each bench uses its part")]
 mod measure {

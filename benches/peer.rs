@@ -20,8 +20,6 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, reason = "a benchmark fails by panicking")]
 #![allow(clippy::disallowed_methods, reason = "measures time, and environment variables choose the programs")]
 
-extern crate common;
-
 #[path = "measure"]
 #[allow(dead_code, reason = "each benchmark uses its part")]
 mod measure {

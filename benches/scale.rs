@@ -14,8 +14,6 @@
     reason = "measures time, and an environment variable chooses the program"
 )]
 
-extern crate common;
-
 #[path = "measure"]
 #[allow(dead_code, reason = "each benchmark uses its part")]
 mod measure {

@@ -9,10 +9,10 @@ use std::time::{Duration, Instant};
 use rce_cluster::model::slots::SLOT_COUNT;
 use tempfile::TempDir;
 
-use crate::common::simulated_servers::{Fleet, Shape};
 use crate::measure::daemon::{Daemon, Form};
 use crate::measure::exporter::{COUNT_KEYS_ONCE, Pace, start_command};
 use crate::measure::fleet::start_fleet;
+use common::simulated_servers::{Fleet, Shape};
 
 /// The number of polls from one slow poll to the next, as by default. One measurement counts this number of polls.
 const POLLS: u32 = 6;

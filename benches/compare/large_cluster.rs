@@ -5,10 +5,10 @@ use std::process::Command;
 use std::thread::sleep;
 use std::time::Instant;
 
-use crate::common::simulated_servers::Shape;
 use crate::measure::daemon::{Daemon, Form, sample};
 use crate::measure::exporter::{Pace, start_command};
 use crate::measure::fleet::start_fleet;
+use common::simulated_servers::Shape;
 
 const PACE: Pace = Pace::WITHOUT_REPEATED_COUNTS;
 const POLLS: u32 = 24;

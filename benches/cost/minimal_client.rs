@@ -11,8 +11,8 @@ use futures_util::future::join_all;
 use rce_cluster::commands::{COMMANDS, Frequency, Need};
 use redis::aio::MultiplexedConnection;
 
-use crate::common::process_usage::Usage;
-use crate::common::real_servers::end;
+use common::process_usage::Usage;
+use common::real_servers::end;
 
 /// The first argument of a process that runs as a minimal client.
 const ARGUMENT: &str = "--query";

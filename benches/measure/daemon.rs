@@ -10,8 +10,8 @@ use std::time::{Duration, Instant};
 use flate2::read::GzDecoder;
 use tempfile::TempDir;
 
-use crate::common::process_usage::{self, Usage};
-use crate::common::real_servers::{end, free_port};
+use common::process_usage::{self, Usage};
+use common::real_servers::{end, free_port};
 
 /// A running program, which is killed when dropped.
 pub(crate) struct Daemon {

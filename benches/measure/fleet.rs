@@ -1,6 +1,6 @@
 //! Starts simulated clusters with the replies that servers have under a grown application.
 
-use crate::common::simulated_servers::{Fleet, Shape};
+use common::simulated_servers::{Fleet, Shape};
 
 /// Returns the servers, and the name and seed of each cluster.
 pub(crate) fn start_fleet(shape: Shape) -> (Fleet, Vec<(String, String)>) {

@@ -4,7 +4,7 @@ use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
 use std::time::{Duration, Instant};
 
-use crate::common::real_servers::field;
+use common::real_servers::field;
 
 /// One connection to every server.
 pub(crate) struct Servers(Vec<BufReader<TcpStream>>);

@@ -3,9 +3,9 @@
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use crate::common::real_servers::Cluster;
 use crate::measure::daemon::{Daemon, Form, quantile};
 use crate::measure::exporter::{self, COUNT_KEYS_ONCE, Pace};
+use common::real_servers::Cluster;
 
 const PACE: Pace = Pace {
     interval: Duration::from_secs(2),

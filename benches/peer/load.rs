@@ -7,7 +7,7 @@ use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
 use std::thread::spawn;
 use std::time::Duration;
 
-use crate::common::real_servers::Cluster;
+use common::real_servers::Cluster;
 
 /// The commands; `K` stands for a key of the node, `N` for a number.
 const COMMANDS: [&str; 60] = [

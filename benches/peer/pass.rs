@@ -5,10 +5,10 @@ use std::thread::{scope, sleep};
 use std::time::{Duration, Instant};
 
 use super::twin_clusters::TwinClusters;
-use crate::common::real_servers::Cluster;
 use crate::measure::daemon::{Client, Daemon, Form, Page, quantile, sample, series};
 use crate::measure::exporter::{self, Pace};
 use crate::measure::servers::Spent;
+use common::real_servers::Cluster;
 
 /// A pass has all PINGs between two polls. The exporter is scraped as often as it polls.
 const PACE: Pace = Pace::DEFAULT;

@@ -5,8 +5,8 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use super::load;
-use crate::common::real_servers::Cluster;
 use crate::measure::servers::{Servers, Spent};
+use common::real_servers::Cluster;
 
 pub(crate) struct TwinClusters {
     _failing_clients: [Sender<()>; 2],

@@ -8,10 +8,10 @@ use std::time::Instant;
 use rce_cluster::model::watched_keys::{MAX_GROUPS, MAX_KEYS, MAX_NAME_BYTES};
 
 use super::load;
-use crate::common::real_servers::Cluster;
 use crate::measure::daemon::{Daemon, Form};
 use crate::measure::exporter::{self, Pace};
 use crate::measure::table::{Table, figure};
+use common::real_servers::Cluster;
 
 const PACE: Pace = Pace::WITHOUT_REPEATED_COUNTS;
 const KEYS: usize = 100;

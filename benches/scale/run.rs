@@ -3,11 +3,11 @@
 use std::thread::sleep;
 use std::time::Instant;
 
-use crate::common::process_usage::Usage;
-use crate::common::simulated_servers::{Fleet, Shape};
 use crate::measure::daemon::{Daemon, Form, quantile, series};
 use crate::measure::exporter::{self, Pace};
 use crate::measure::fleet::start_fleet;
+use common::process_usage::Usage;
+use common::simulated_servers::{Fleet, Shape};
 
 /// Polls of every cluster in a measurement; a multiple of the number between two slow polls.
 const POLLS: u32 = 6;

@@ -2,7 +2,7 @@
 
 use std::io::{BufRead, stdin};
 
-use crate::common::simulated_servers::{Deviation, Fleet, Shape};
+use common::simulated_servers::{Deviation, Fleet, Shape};
 
 const USAGE: &str = "serve CLUSTERS PRIMARIES REPLICAS PORT, then lines on standard input:
   NODE healthy | flags OTHER | lacks OTHER | old-epoch OTHER | promoted | silent

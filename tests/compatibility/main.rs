@@ -10,6 +10,4 @@
     reason = "a test fails by panicking, runs programs and reads clocks"
 )]
 
-extern crate common;
-
 mod program;

@@ -10,8 +10,6 @@
     reason = "a test fails by panicking, runs programs and reads clocks"
 )]
 
-extern crate common;
-
 mod checks;
 #[path = "../../fuzz/src/lib.rs"]
 #[allow(unreachable_pub, reason = "a crate of its own elsewhere")]

@@ -16,8 +16,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::LazyLock;
 
-use crate::common::golden::golden;
-use crate::common::real_servers::available;
+use common::golden::golden;
+use common::real_servers::available;
 use rce_diagnosis::checks::{CHECKS, Check};
 use rce_output::generators::{self, alert_name};
 use serde_json::Value;

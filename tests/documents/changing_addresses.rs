@@ -5,8 +5,8 @@ use std::process::Command;
 use serde_json::{Value, json};
 
 use super::dashboards::file::{Dashboard, all_dashboards};
-use crate::common::real_servers::available;
-use crate::common::tools::program_name;
+use common::real_servers::available;
+use common::tools::program_name;
 
 const SLOTS: u64 = 16384;
 

@@ -17,7 +17,7 @@ mod several_exporters;
 mod two_rates;
 mod zoom;
 
-use crate::common::golden::golden;
+use common::golden::golden;
 use file::{Dashboard, Panel, all_dashboards};
 use rce_output::generators::generate_dashboards;
 

@@ -12,8 +12,8 @@ pub(crate) mod questions;
 use std::fs;
 use std::path::Path;
 
-use crate::common::golden::golden;
-use crate::common::tools::run;
+use common::golden::golden;
+use common::tools::run;
 use rce_diagnosis::advice::host_actions::ACTION_KINDS;
 use rce_diagnosis::checks::NOTE_CODES;
 

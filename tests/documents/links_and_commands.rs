@@ -8,9 +8,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::process::Command;
 
-use crate::common::config_example::config_keys;
-use crate::common::real_servers::available;
 use commands::command_problem;
+use common::config_example::config_keys;
+use common::real_servers::available;
 use rce_cluster::model::errors::QueryError;
 use rce_polling::config::{self, PREFIX, Sources};
 use reader::{Document, absolute, all_documents, files_below};

@@ -1,6 +1,6 @@
 //! Every message that the exporter logs has a name, which alerts on logs can match.
 
-use crate::common::tools::files;
+use common::tools::files;
 
 #[test]
 fn every_message_from_level_info_on_has_a_name() {

@@ -10,8 +10,6 @@
     reason = "a test fails by panicking, runs programs and reads clocks"
 )]
 
-extern crate common;
-
 mod alert_rules;
 mod changing_addresses;
 mod dashboards;

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::Command;
 use std::sync::LazyLock;
 
-use crate::common::real_servers::available;
+use common::real_servers::available;
 use serde_json::{Value, json};
 
 fn root() -> &'static Path {

@@ -5,8 +5,8 @@ use std::path::Path;
 
 use serde_json::json;
 
-use crate::common::real_servers::available;
-use crate::common::tools::run;
+use common::real_servers::available;
+use common::tools::run;
 
 #[test]
 fn example_rules_fire_for_growth_overdue_jobs_and_a_stuck_group_and_for_no_healthy_queue() {

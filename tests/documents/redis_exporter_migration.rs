@@ -7,12 +7,12 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
-use crate::common::exporter::Exporter;
-use crate::common::golden::golden;
-use crate::common::prometheus::{Prometheus, get};
-use crate::common::real_servers::{Cluster, available, await_that, end, free_port};
-use crate::common::streams::fill_stream;
-use crate::common::tools::run;
+use common::exporter::Exporter;
+use common::golden::golden;
+use common::prometheus::{Prometheus, get};
+use common::real_servers::{Cluster, available, await_that, end, free_port};
+use common::streams::fill_stream;
+use common::tools::run;
 use counterparts::{ALERTS, METRICS, Metric, OTHER_METRICS};
 use itertools::Itertools;
 use rce_diagnosis::checks::CHECKS;

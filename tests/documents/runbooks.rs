@@ -10,9 +10,9 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use crate::common::golden::golden;
-use crate::common::real_servers::{Cluster, available, cli_program, server};
-use crate::common::recommended_commands::CHANGING;
+use common::golden::golden;
+use common::real_servers::{Cluster, available, cli_program, server};
+use common::recommended_commands::CHANGING;
 use rce_cluster::model::finding::Severity;
 use rce_cluster::model::finding::situation::NO_SITUATION;
 use rce_diagnosis::advice::{AT_THE_END, PROCEDURES_PAGE};

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use rce_output::metrics::SeriesSet;
 use serde_json::Value;
 
-use crate::common::tools::files;
+use common::tools::files;
 
 fn read(path: &str) -> String {
     std::fs::read_to_string(std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join(path)).unwrap()

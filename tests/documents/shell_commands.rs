@@ -4,8 +4,8 @@ use rce_cluster::model::shell_quote::quote_for_shell;
 use rce_diagnosis::advice::PROCEDURES_PAGE;
 use rce_diagnosis::checks::CHECKS;
 
-use crate::common::scenario::hostile_names::{HOSTILE, assert_runs_no_name};
-use crate::common::scenario::step_rules::find_shell_syntax;
+use common::scenario::hostile_names::{HOSTILE, assert_runs_no_name};
+use common::scenario::step_rules::find_shell_syntax;
 
 /// The command lines of all runbooks, each with its comment.
 fn commands() -> impl Iterator<Item = (&'static str, &'static str)> {

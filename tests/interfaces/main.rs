@@ -10,7 +10,5 @@
     reason = "a test fails by panicking, runs programs and reads clocks"
 )]
 
-extern crate common;
-
 mod http;
 mod program;

@@ -12,8 +12,6 @@
     reason = "a test fails by panicking, runs programs and reads clocks"
 )]
 
-extern crate common;
-
 mod campaign;
 #[cfg(debug_assertions)]
 mod chaos_faults;

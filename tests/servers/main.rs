@@ -10,8 +10,6 @@
     reason = "a test fails by panicking, runs programs and reads clocks"
 )]
 
-extern crate common;
-
 /// Parts of the fault campaign.
 #[path = "../long_runs/campaign"]
 #[allow(dead_code, reason = "the test program `long_runs` uses all")]

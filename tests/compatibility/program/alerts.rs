@@ -14,10 +14,10 @@ use rce_output::metrics::{self, ExpositionFormat};
 use serde_json::{Value as Json, json};
 
 use super::{assert_kept, previous_release, read};
-use crate::common::real_servers::available;
-use crate::common::scenario::Analyzer;
-use crate::common::simulated_cluster::Cluster;
-use crate::common::tools::{program_name, run};
+use common::real_servers::available;
+use common::scenario::Analyzer;
+use common::simulated_cluster::Cluster;
+use common::tools::{program_name, run};
 
 const RULES: [&str; 2] = ["exporter.rules.yml", "health.rules.yml"];
 

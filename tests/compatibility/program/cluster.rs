@@ -18,9 +18,9 @@ use rce_output::metrics::{SampleSource, all_metrics};
 use rce_trackers::failover::FailoverTraffic;
 use rce_trackers::forecasts::{Forecast, Resource, Usage, UsageDetail};
 
-use crate::common::scenario::Analyzer;
-use crate::common::simulated_cluster::{Cluster, START, Server};
-use crate::common::web::now;
+use common::scenario::Analyzer;
+use common::simulated_cluster::{Cluster, START, Server};
+use common::web::now;
 
 /// Name of the cluster.
 pub(super) const NAME: &str = "orders";

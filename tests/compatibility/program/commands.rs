@@ -13,10 +13,10 @@ use tokio::runtime::Runtime;
 use super::cluster::{NAME, broken_cluster};
 use super::configuration::directory_with_certificates;
 use super::{assert_kept, json_facts, previous_release, read_json, released, type_name};
-use crate::common::fake_cluster::Served;
-use crate::common::fake_node::Fault;
-use crate::common::simulated_cluster::Cluster;
-use crate::common::web::{limits, start};
+use common::fake_cluster::Served;
+use common::fake_node::Fault;
+use common::simulated_cluster::Cluster;
+use common::web::{limits, start};
 
 /// Command lines for every command and every exit code. Words in capitals stand for servers.
 const COMMAND_LINES: [&str; 25] = [

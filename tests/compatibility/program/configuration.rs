@@ -11,8 +11,8 @@ use secrecy::ExposeSecret;
 use serde_json::{Value as Json, json};
 
 use super::{read, read_json, released};
-use crate::common::authority::Authority;
-use crate::common::config_example::config_keys;
+use common::authority::Authority;
+use common::config_example::config_keys;
 
 /// A copy of a version's configuration files, with the certificates that they name.
 pub(super) fn directory_with_certificates(version: &Path) -> Authority {

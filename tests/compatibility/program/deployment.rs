@@ -7,7 +7,7 @@ use std::path::Path;
 use serde_json::Value as Json;
 
 use super::{assert_kept, previous_release, read, released};
-use crate::common::tools::{files, helm, kubectl, run};
+use common::tools::{files, helm, kubectl, run};
 
 const CHART: &str = "deploy/helm/redis-cluster-exporter";
 

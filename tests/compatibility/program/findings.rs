@@ -12,7 +12,7 @@ use serde_json::{Value as Json, json};
 
 use super::commands::program;
 use super::{previous_release, read, type_name};
-use crate::common::captures;
+use common::captures;
 
 /// One line of `findings.jsonl`.
 #[derive(Deserialize, Serialize)]

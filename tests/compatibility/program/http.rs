@@ -12,8 +12,8 @@ use serde_json::Value as Json;
 
 use super::cluster::{NAME, broken_cluster, broken_cluster_on};
 use super::{assert_kept, json_facts, previous_release, read, read_json, type_name};
-use crate::common::samples::Samples;
-use crate::common::web::{ask, get, limits, now, start};
+use common::samples::Samples;
+use common::web::{ask, get, limits, now, start};
 
 /// Requests for all routes that `docs/reference/http.md` lists.
 fn requests() -> Vec<String> {

@@ -49,7 +49,7 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value as Json;
 
-use crate::common::released::{list_releases, unpack_release};
+use common::released::{list_releases, unpack_release};
 
 /// The directory with the stored data of each released version, oldest first.
 fn released() -> Vec<PathBuf> {
@@ -147,7 +147,7 @@ fn write_directory_of_this_version() {
     log_messages::write(new.path());
 
     fs::create_dir(new.path().join("scripts")).unwrap();
-    for script in crate::common::tools::files("deploy/scripts") {
+    for script in common::tools::files("deploy/scripts") {
         let text = read(&Path::new(env!("CARGO_MANIFEST_DIR")).join(&script));
         fs::write(new.path().join(script.trim_start_matches("deploy/")), text).unwrap();
     }

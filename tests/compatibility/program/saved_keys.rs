@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use super::commands::program;
-use crate::common::real_servers::{Standalone, cli};
+use common::real_servers::{Standalone, cli};
 
 const LIBRARY: &str = "#!lua name=shop\nredis.register_function('one', function() return 1 end)";
 

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::common::analyzed_replies::exposition;
-use crate::common::scenario::{Analyzer, CheckedPoll};
-use crate::common::simulated_cluster::{Cluster, Link};
+use common::analyzed_replies::exposition;
+use common::scenario::{Analyzer, CheckedPoll};
+use common::simulated_cluster::{Cluster, Link};
 use rce_analysis::alerts::Alert;
 use rce_cluster::model::cluster_nodes::FailureFlag;
 use rce_cluster::model::finding::Severity;

@@ -6,8 +6,8 @@ use rce_analysis::alerts::Alert;
 use rce_cluster::model::cluster_nodes::FailureFlag;
 
 use crate::checks::polls::healthy;
-use crate::common::scenario::{Analyzer, CheckedPoll};
-use crate::common::simulated_cluster::{Cluster, Link};
+use common::scenario::{Analyzer, CheckedPoll};
+use common::simulated_cluster::{Cluster, Link};
 
 const INTERVAL: u64 = 10;
 

@@ -1,7 +1,7 @@
 //! Groups of checks. A scenario states which checks of one group fire, and leaves out the others.
 
-use crate::common::scenario::{CheckedPoll, analyze};
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::{CheckedPoll, analyze};
+use common::simulated_cluster::Cluster;
 
 /// The checks that read the INFO of single nodes.
 pub(super) const NODE_CHECKS: [&str; 14] = [

@@ -5,7 +5,7 @@ use std::time::Duration;
 use rce_diagnosis::checks::CheckSettings;
 
 use crate::checks::timeline::{Timeline, failed};
-use crate::common::simulated_cluster::Cluster;
+use common::simulated_cluster::Cluster;
 
 fn with_hold(code: &str, seconds: u64) -> Timeline {
     let mut timeline = Timeline::new();

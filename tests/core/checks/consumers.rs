@@ -9,9 +9,9 @@ use rce_cluster::commands::CommandId;
 use rce_cluster::model::cluster_nodes::FailureFlag;
 use rce_output::metrics::{self, ExpositionFormat};
 
-use crate::common::samples::Samples;
-use crate::common::scenario::Analyzer;
-use crate::common::simulated_cluster::Cluster;
+use common::samples::Samples;
+use common::scenario::Analyzer;
+use common::simulated_cluster::Cluster;
 
 const PROBLEM: &str = "rediscluster_problem_start_timestamp_seconds";
 

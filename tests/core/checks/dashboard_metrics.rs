@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use super::consumers::{fail, scrape, watch};
 use super::polls::healthy;
-use crate::common::samples::Samples;
-use crate::common::scenario::Analyzer;
-use crate::common::simulated_cluster::Cluster;
+use common::samples::Samples;
+use common::scenario::Analyzer;
+use common::simulated_cluster::Cluster;
 
 const PROBLEM: &str = "rediscluster_problem_start_timestamp_seconds";
 const NODE_FINDING: &str = "rediscluster_node_finding_start_timestamp_seconds";

@@ -9,9 +9,9 @@ use std::time::Duration;
 use rce_diagnosis::checks::CHECKS;
 use rce_trackers::forecasts::UsageSeries;
 
-use crate::common::analyzed_replies::samples;
-use crate::common::scenario::{Analyzer, CheckedPoll, analyze};
-use crate::common::simulated_cluster::{Cluster, Link};
+use common::analyzed_replies::samples;
+use common::scenario::{Analyzer, CheckedPoll, analyze};
+use common::simulated_cluster::{Cluster, Link};
 
 const HOURS: &str = "full_within_hours";
 const DAYS: &str = "full_within_days";

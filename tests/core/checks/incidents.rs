@@ -13,8 +13,8 @@ use serde_json::Value as Json;
 
 use super::requests::traffic::{Each, Traffic};
 use super::timeline::failed;
-use crate::common::scenario::CheckedPoll;
-use crate::common::simulated_cluster::{Cluster, START};
+use common::scenario::CheckedPoll;
+use common::simulated_cluster::{Cluster, START};
 
 /// What each of the three shards serves.
 const USUAL: [Each; 2] = [Each::Ok("get", 70.0), Each::Ok("set", 30.0)];

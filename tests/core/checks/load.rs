@@ -14,7 +14,7 @@ mod timeouts;
 mod usual_times;
 pub(super) mod workload;
 
-use crate::common::scenario::CheckedPoll;
+use common::scenario::CheckedPoll;
 use workload::Work::{Calls, Cpu};
 use workload::{Work, Workload};
 

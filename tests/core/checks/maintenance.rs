@@ -3,9 +3,9 @@
 use std::process::Command;
 use std::time::Duration;
 
-use crate::common::fake_cluster::Served;
-use crate::common::scenario::{analyze, analyze_second, evidence};
-use crate::common::simulated_cluster::{Cluster, Link, Server};
+use common::fake_cluster::Served;
+use common::scenario::{analyze, analyze_second, evidence};
+use common::simulated_cluster::{Cluster, Link, Server};
 use rce_analysis::maintenance::ok_to_stop::{self, Answer, StopAnswer, StopSimulation};
 use rce_analysis::maintenance::restart_plan::{plan_restart, plan_restart_below};
 use rce_analysis::poll_result::PollResult;

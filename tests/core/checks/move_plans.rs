@@ -11,8 +11,8 @@ use rce_output::status::move_plan::{render_json, render_text};
 use rce_trackers::previous_poll::PreviousPoll;
 use serde_json::json;
 
-use crate::common::scenario::{Analyzer, CheckedPoll, commands};
-use crate::common::simulated_cluster::{Cluster, Server};
+use common::scenario::{Analyzer, CheckedPoll, commands};
+use common::simulated_cluster::{Cluster, Server};
 
 fn stat(slot: u16, cpu_micros: Option<u64>) -> SlotStat {
     SlotStat { slot, keys: 1, cpu_micros, network_bytes: None, memory_bytes: None }

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::checks::polls::{healthy, poll_once};
-use crate::common::scenario::Analyzer;
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::Analyzer;
+use common::simulated_cluster::Cluster;
 use rce_cluster::model::cluster_nodes::FailureFlag;
 use rce_diagnosis::checks::CheckSettings;
 

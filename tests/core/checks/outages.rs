@@ -13,8 +13,8 @@ use serde_json::Value as Json;
 
 use super::polls::on_all;
 use super::timeline::{Timeline, failed, with_keys};
-use crate::common::scenario::CheckedPoll;
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::CheckedPoll;
+use common::simulated_cluster::Cluster;
 
 /// A cluster in three zones. Each replica is in the zone after that of its primary.
 struct Zones {

@@ -10,9 +10,9 @@ use rce_analysis::unreachable_together::UnreachableClusters;
 use rce_cluster::model::cluster_labels::ClusterLabels;
 use rce_cluster::model::cluster_nodes::FailureFlag;
 
-use crate::common::analyzed_replies::samples;
-use crate::common::scenario::Analyzer;
-use crate::common::simulated_cluster::Cluster;
+use common::analyzed_replies::samples;
+use common::scenario::Analyzer;
+use common::simulated_cluster::Cluster;
 
 fn with_dead_shard(second: u64) -> Cluster {
     Cluster::healthy(3, 0).kill("m1").seen_by_all("m1", FailureFlag::Fail).later(Duration::from_secs(second))

@@ -8,8 +8,8 @@ use rce_cluster::model::finding::{EvidenceValue, Finding};
 use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::time::MonotonicTime;
 
-use crate::common::scenario::{Analyzer, CheckedPoll};
-use crate::common::simulated_cluster::{Cluster, START};
+use common::scenario::{Analyzer, CheckedPoll};
+use common::simulated_cluster::{Cluster, START};
 
 /// Time between two polls.
 pub(super) const POLL: Duration = Duration::from_secs(5);

@@ -14,9 +14,9 @@ use rce_cluster::model::time::WallClock;
 use serde_json::Value as Json;
 
 use super::timeline::{Timeline, failed, restarted, with_keys};
-use crate::common::released::unpack_release;
-use crate::common::scenario::{CheckedPoll, evidence};
-use crate::common::simulated_cluster::{Cluster, START, Server};
+use common::released::unpack_release;
+use common::scenario::{CheckedPoll, evidence};
+use common::simulated_cluster::{Cluster, START, Server};
 
 fn sample_path(version: impl std::fmt::Display) -> String {
     format!("{}/tests/released/state-{version}.json", env!("CARGO_MANIFEST_DIR"))

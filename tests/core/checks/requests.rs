@@ -19,7 +19,7 @@ mod repairs;
 mod stopped_traffic;
 pub(super) mod traffic;
 
-use crate::common::scenario::CheckedPoll;
+use common::scenario::CheckedPoll;
 use traffic::{Each, Traffic};
 
 /// An application with 100 requests per second.

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use rce_cluster::model::cluster_nodes::FailureFlag;
 
-use crate::common::scenario::{Analyzer, CheckedPoll};
-use crate::common::simulated_cluster::{Cluster, START};
+use common::scenario::{Analyzer, CheckedPoll};
+use common::simulated_cluster::{Cluster, START};
 
 /// Polls states of a cluster, five seconds apart.
 pub(super) struct Timeline {

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use rce_analysis::poll_result::PollResult;
 
-use crate::common::scenario::Analyzer;
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::Analyzer;
+use common::simulated_cluster::Cluster;
 
 const CHECK: &str = "memory_exhaustion";
 

@@ -3,7 +3,7 @@
 use rce_cluster::commands::CommandId::{ClusterInfo, ClusterNodes, Info};
 
 use super::{cluster_info, dead_shard, judge, recorded, table};
-use crate::common::captures;
+use common::captures;
 
 const FRAGMENTED: &str =
     "# Memory\nused_memory:5000000000\nused_memory_rss:12000000000\nmem_fragmentation_ratio:2.40\n";

@@ -4,7 +4,7 @@ use itertools::Itertools;
 use rce_cluster::commands::CommandId;
 
 use super::{Report, cluster_info, dead_shard, judge, recorded, table, try_to_judge};
-use crate::common::captures;
+use common::captures;
 
 fn select(text: &str, word: &str) -> String {
     text.lines().filter(|row| row.contains(word)).map(|row| format!("{row}\n")).collect()

@@ -14,10 +14,10 @@ use rce_cluster::commands::CommandId;
 use rce_output::status::check_report::{TextOptions, render_paste_json, render_paste_text};
 use serde_json::Value as Json;
 
-use crate::common::captures;
-use crate::common::plurals::assert_singular_after_one;
-use crate::common::scenario::headlines::assert_headlines_follow_the_rules;
-use crate::common::scenario::transcript;
+use common::captures;
+use common::plurals::assert_singular_after_one;
+use common::scenario::headlines::assert_headlines_follow_the_rules;
+use common::scenario::transcript;
 
 /// The rows of a healthy cluster, with letters for ids: the primaries `a`, `b`, `c` and their replicas `d`, `e`, `f`.
 const HEALTHY: [&str; 6] = [

@@ -8,7 +8,7 @@ use rce_operations::topology::assign::{self, Census, Request};
 use rce_operations::topology::close_slots::decide_move;
 
 use super::poll;
-use crate::common::simulated_cluster::{Cluster, Link};
+use common::simulated_cluster::{Cluster, Link};
 
 fn keeps_hold(cluster: &Cluster, named: &str, holder: &str) -> bool {
     let holder = Target::Tcp(cluster.address(holder));

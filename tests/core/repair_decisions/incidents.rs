@@ -7,7 +7,7 @@ use rce_operations::rejoin::links::{
 };
 
 use super::{poll, with_keys};
-use crate::common::simulated_cluster::{Cluster, Link};
+use common::simulated_cluster::{Cluster, Link};
 
 /// A link from this port, with the ages of the dataset and of the connection.
 fn read_link(port: u16, dataset_age: u64, connection_age: u64) -> ReplicaLink {

@@ -15,8 +15,8 @@ use rce_operations::rejoin::{describe_membership, is_outdated_primary, list_poss
 use rce_operations::reply_room::ReplyRoom;
 use rce_operations::routes::{Route, Routes};
 
-use crate::common::scenario::Analyzer;
-use crate::common::simulated_cluster::{Cluster, Link};
+use common::scenario::Analyzer;
+use common::simulated_cluster::{Cluster, Link};
 
 fn poll(cluster: &Cluster) -> Arc<ClusterView> {
     Analyzer::new().analyze_without_replays(&cluster.replies()).view

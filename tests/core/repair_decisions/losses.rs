@@ -4,7 +4,7 @@ use rce_cluster::model::time::WallTime;
 use rce_operations::origin::{Loss, Origin};
 
 use super::{poll, with_keys};
-use crate::common::simulated_cluster::Cluster;
+use common::simulated_cluster::Cluster;
 
 fn save_primary(cluster: &Cluster) -> Origin {
     let view = poll(cluster);

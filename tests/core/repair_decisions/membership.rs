@@ -5,7 +5,7 @@ use rce_cluster::model::cluster_nodes::FailureFlag::Fail;
 use rce_operations::topology::{forget, functions, meet, resync, set};
 
 use super::{assert_begins, describe, poll, with_failed_m1, with_keys};
-use crate::common::simulated_cluster::{Cluster, Link};
+use common::simulated_cluster::{Cluster, Link};
 
 #[test]
 fn only_an_unused_dead_node_is_forgotten() {

@@ -13,8 +13,8 @@ use rce_cluster::model::cluster_nodes::FailureFlag;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_operations::topology::plan::{Decision, Stop};
 
-use crate::common::scenario::Analyzer;
-use crate::common::simulated_cluster::{Cluster, Link};
+use common::scenario::Analyzer;
+use common::simulated_cluster::{Cluster, Link};
 
 fn poll(cluster: &Cluster) -> ClusterView {
     ClusterView::clone(&Analyzer::new().analyze_without_replays(&cluster.replies()).view)

@@ -7,7 +7,7 @@ use rce_operations::topology::plan::Stop;
 use rce_operations::topology::promote::{self, Method, Request, Threat};
 
 use super::{assert_begins, describe, poll, with_failed_m1, with_keys};
-use crate::common::simulated_cluster::{Cluster, Link};
+use common::simulated_cluster::{Cluster, Link};
 
 const PLAIN: Request = Request::PLAIN;
 const GONE: Request = Request { is_gone: true, ..PLAIN };

@@ -6,7 +6,7 @@ use rce_operations::topology::promote::{self, Request};
 use rce_operations::topology::{assign, forget, set};
 
 use super::{assert_begins, describe, poll, with_failed_m1, with_keys};
-use crate::common::simulated_cluster::{Cluster, Link};
+use common::simulated_cluster::{Cluster, Link};
 
 fn decide_promotion(cluster: &Cluster, name: &str) -> String {
     describe(cluster, promote::decide(&poll(cluster), cluster.id(name), &Request::PLAIN))

@@ -7,7 +7,7 @@ use rce_operations::topology::assign::{self, Census, KeyPlaces, Request};
 use rce_operations::topology::close_slots;
 
 use super::{assert_begins, describe, poll, with_failed_m1, with_keys};
-use crate::common::simulated_cluster::Cluster;
+use common::simulated_cluster::Cluster;
 
 /// Each entry is a node, the slots in which it shows keys, and the number of its hidden keys.
 fn count(cluster: &Cluster, places: &[(&str, &[u16], u64)]) -> Census {

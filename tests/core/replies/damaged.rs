@@ -2,8 +2,8 @@
 
 use std::sync::{Arc, LazyLock};
 
-use crate::common::analyzed_replies::exposition_of;
-use crate::common::simulated_cluster::{Cluster, Server};
+use common::analyzed_replies::exposition_of;
+use common::simulated_cluster::{Cluster, Server};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::{Index, select};

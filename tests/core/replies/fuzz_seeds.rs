@@ -8,10 +8,10 @@ use std::rc::Rc;
 use rce_cluster::commands::{CommandId, Replies};
 use rce_cluster::model::reply::Reply;
 
-use crate::common::captures::{self, State};
 use crate::fuzz::disclosure::SECRET;
 use crate::fuzz::nodes::NEXT;
 use crate::fuzz::polls::key;
+use common::captures::{self, State};
 
 /// An input of a fuzz target.
 pub(crate) struct Seed {

@@ -1,8 +1,8 @@
 //! Whatever text a node reports about itself, the exposition stays valid and of bounded size.
 
-use crate::common::analyzed_replies::{analyze_replies, exposition, samples};
-use crate::common::hostile::{bytes, put, replies_with, strange_texts};
-use crate::common::simulated_cluster::Cluster;
+use common::analyzed_replies::{analyze_replies, exposition, samples};
+use common::hostile::{bytes, put, replies_with, strange_texts};
+use common::simulated_cluster::Cluster;
 use rce_cluster::commands::{CommandId, Replies};
 use rce_cluster::model::address::AddressTranslator;
 use rce_cluster::model::errors::MAX_TABLE_ROWS;

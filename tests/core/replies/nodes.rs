@@ -4,8 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use crate::common::captures;
-use crate::common::recorded_nodes::for_every_node;
+use common::captures;
+use common::recorded_nodes::for_every_node;
 use rce_cluster::commands::{CommandId, QUERIED_SETTINGS};
 use rce_cluster::model::clock_offset::ClockOffset;
 use rce_cluster::model::cluster_nodes::Role;

@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
-use crate::common::captures::State;
+use common::captures::State;
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::address::AddressTranslator;
 
 /// The result of one poll of a recorded state.
 fn poll_once(state: &State) -> Arc<PollResult> {
     let replies: Vec<_> = state.nodes().into_iter().map(|(_, replies)| replies).collect();
-    crate::common::analyzed_replies::analyze_replies(&replies, AddressTranslator::default(), 1)
+    common::analyzed_replies::analyze_replies(&replies, AddressTranslator::default(), 1)
 }
 
 mod exposition;

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::common::captures::{self, State};
+use common::captures::{self, State};
 use rce_analysis::history::History;
 use rce_analysis::poll_result::{self, AnalysisSettings};
 use rce_cluster::model::slots::SlotSet;

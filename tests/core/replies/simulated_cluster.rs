@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::common::simulated_cluster::{Cluster, Link, Server};
+use common::simulated_cluster::{Cluster, Link, Server};
 use rce_cluster::commands::{CommandId, QUERIED_SETTINGS};
 use rce_cluster::model::cluster_nodes::{FailureFlag, NodeRow, Role, SlotDirection};
 use rce_cluster::model::errors::CommandError;

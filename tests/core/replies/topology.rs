@@ -3,9 +3,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::common::captures;
-use crate::common::naive_parser::{Files, NaiveRow};
-use crate::common::recorded_nodes::for_every_node;
+use common::captures;
+use common::naive_parser::{Files, NaiveRow};
+use common::recorded_nodes::for_every_node;
 use rce_cluster::model::cluster_nodes::{FailureFlag, NodeRow, Role, SlotDirection};
 use rce_cluster::model::migration::{MigrationLogEntry, MigrationSide, MigrationStatus};
 use rce_cluster::parse::{self, ParseCache};

@@ -10,7 +10,7 @@ use std::time::Duration;
 use rce_diagnosis::advice::AT_THE_END;
 use rce_diagnosis::checks::{CHECKS, Check};
 
-use crate::common::scenario::steps::list_reached_situations;
+use common::scenario::steps::list_reached_situations;
 
 /// Options of a test program whose value is no filter.
 const OPTIONS_WITH_VALUE: [&str; 5] = ["--color", "--format", "--logfile", "--test-threads", "-Z"];

@@ -2,7 +2,7 @@
 
 use rce_cluster::model::finding::Finding;
 
-use crate::common::scenario::step_rules::{find_placeholder, find_shell_syntax};
+use common::scenario::step_rules::{find_placeholder, find_shell_syntax};
 
 #[test]
 fn shell_programs_are_found_and_quoted_text_is_text() {

@@ -3,7 +3,7 @@
 use rce_cluster::model::watched_keys::{ConsumerGroup, StreamGroups, WatchedKey};
 
 use super::simulated_keys::{Key, SimulatedKeys};
-use crate::common::simulated_cluster::{Cluster, Server};
+use common::simulated_cluster::{Cluster, Server};
 
 const NAME: &str = "orders";
 

@@ -6,9 +6,9 @@ use rce_cluster::model::watched_keys::{ConsumerGroup, KeyContents, StreamGroups,
 use rce_output::status::{ClusterStatus, render_cluster_page};
 
 use super::simulated_keys::{Key, SimulatedKeys};
-use crate::common::html_page::Page;
-use crate::common::scenario::analyze;
-use crate::common::simulated_cluster::Cluster;
+use common::html_page::Page;
+use common::scenario::analyze;
+use common::simulated_cluster::Cluster;
 
 /// Polls in five minutes.
 const POLLS: i64 = 60;

@@ -12,8 +12,8 @@ use rce_cluster::model::watched_keys::WatchedKey;
 use rce_cluster::model::watched_keys::key_commands::{KeyArguments, KeyCall, KeyCommand};
 use rce_trackers::watched_keys::{KeyHistories, OwnReadCounter, ReadPlan};
 
-use crate::common::scenario::analyze;
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::analyze;
+use common::simulated_cluster::Cluster;
 
 /// The time of the servers in the first poll, in seconds.
 pub(super) const NOW: u64 = 1_800_000_000;

@@ -21,8 +21,8 @@ use rce_output::generators::alert_name;
 use serde_json::{Value, json};
 
 use super::{alerts, inhibition, installed_program, root, run, yaml};
-use crate::common::scenario::{Analyzer, replay};
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::{Analyzer, replay};
+use common::simulated_cluster::Cluster;
 
 /// Seconds between polls, scrapes and evaluations.
 const INTERVAL: u64 = 30;

@@ -11,7 +11,7 @@ use rce_diagnosis::checks::CHECKS;
 use rce_output::generators::alert_name;
 use serde_json::{Value, json};
 
-use crate::common::real_servers::{await_that, end, free_port};
+use common::real_servers::{await_that, end, free_port};
 
 /// Causes that concern the whole cluster, with the alerts that they inhibit in every shard. All others inhibit alerts in
 /// their own shard, and alerts without a shard.

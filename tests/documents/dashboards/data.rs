@@ -10,12 +10,12 @@ use serde_json::Value;
 
 use super::file::{all_dashboards, list, text};
 use super::scrape_intervals::is_about_events;
-use crate::common::application::Application;
-use crate::common::exporter::{CLUSTER, Exporter};
-use crate::common::prometheus::{Prometheus, get};
-use crate::common::real_servers::{Cluster, available, await_that, id, server};
-use crate::common::scrape_jobs::export_jobs;
-use crate::common::streams::fill_stream;
+use common::application::Application;
+use common::exporter::{CLUSTER, Exporter};
+use common::prometheus::{Prometheus, get};
+use common::real_servers::{Cluster, available, await_that, id, server};
+use common::scrape_jobs::export_jobs;
+use common::streams::fill_stream;
 
 /// Parts of the locations of queries that can return nothing while the cluster is healthy.
 const NEED_FAULT: [&str; 12] = [

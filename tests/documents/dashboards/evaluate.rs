@@ -5,8 +5,8 @@ use std::process::Command;
 use serde_json::{Value, json};
 
 use super::file::{Dashboard, all_dashboards};
-use crate::common::real_servers::available;
-use crate::common::tools::program_name;
+use common::real_servers::available;
+use common::tools::program_name;
 
 /// A series of the cluster `c`. Its values have the notation of promtool, and are 15 s apart.
 pub(super) fn series(metric: &str, labels: &str, values: impl std::fmt::Display) -> Value {

@@ -7,8 +7,8 @@ use itertools::Itertools;
 use serde_json::{Value, json};
 
 use super::evaluate::{assert_sums, run_cases, series};
-use crate::common::exporter::CLUSTER;
-use crate::common::tools::files;
+use common::exporter::CLUSTER;
+use common::tools::files;
 
 /// What the documents read of Prometheus itself, and of a P1.
 const OTHER_SERIES: &str = r#"scrape_samples_scraped{} 100

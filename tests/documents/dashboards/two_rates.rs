@@ -3,8 +3,8 @@
 use serde_json::json;
 
 use super::file::{Dashboard, Panel, all_dashboards, text};
-use crate::common::real_servers::available;
-use crate::common::tools::run;
+use common::real_servers::available;
+use common::tools::run;
 
 /// Grafana makes `$__rate_interval` at least four times as long as the min step of the query.
 #[test]

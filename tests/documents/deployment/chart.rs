@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use super::rendered::{OLDEST_KUBERNETES, parse_objects, render_overlay, validate};
 use super::{absolute, as_text, at, files, list, run, text, yaml};
-use crate::common::tools::{helm, kubectl};
+use common::tools::{helm, kubectl};
 
 pub(super) const CHART: &str = "deploy/helm/redis-cluster-exporter";
 

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::chart::{CHART, find, render};
 use super::rendered::parse_objects;
 use super::{as_text, at, list, yaml};
-use crate::common::tools::helm;
+use common::tools::helm;
 
 fn render_example(helm: &str, example: &str) -> Vec<Value> {
     parse_objects(&render(helm, CHART, &[&format!("--values={CHART}/ci/{example}-values.yaml")]))

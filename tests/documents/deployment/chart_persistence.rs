@@ -8,8 +8,8 @@ use serde_json::{Value, json};
 use super::chart::{CHART, find, render};
 use super::rendered::{parse_objects, validate};
 use super::{absolute, as_text, at, list, run};
-use crate::common::released::unpack_release;
-use crate::common::tools::helm;
+use common::released::unpack_release;
+use common::tools::helm;
 
 fn render_with(helm: &str, chart: &str, values: &str) -> String {
     render(helm, chart, &[&format!("--set=persistence.enabled=true,{values}")])

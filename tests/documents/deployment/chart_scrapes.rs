@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::chart::{CHART, find, render};
 use super::list;
 use super::rendered::{parse_objects, validate_operator_objects};
-use crate::common::tools::helm;
+use common::tools::helm;
 
 /// The endpoints of the ServiceMonitor, and the specifications of the ScrapeConfigs.
 fn render_jobs(helm: &str, choice: &str) -> [Vec<Value>; 2] {

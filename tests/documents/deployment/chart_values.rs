@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use super::chart::CHART;
 use super::{at, text, yaml};
-use crate::common::golden::golden;
+use common::golden::golden;
 
 /// A key of `values.yaml` with its comment.
 struct Documented {

@@ -8,8 +8,8 @@ use rce_daemon::cli::Cli;
 use rce_polling::config;
 
 use super::{absolute, as_text, at, list, program_name, run, text, yaml};
-use crate::common::real_servers::available;
-use crate::common::tools::tool;
+use common::real_servers::available;
+use common::tools::tool;
 
 const COMPOSE: &str = "deploy/docker/compose.yml";
 

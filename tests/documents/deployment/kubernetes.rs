@@ -8,7 +8,7 @@ use rce_polling::config::{self, Secret, Sources};
 use serde_json::{Value, json};
 
 use super::{absolute, as_text, at, files, list, text, yaml};
-use crate::common::golden::golden;
+use common::golden::golden;
 
 pub(super) const BASE: &str = "deploy/kubernetes/base";
 const SHARDED: &str = "deploy/kubernetes/sharded";

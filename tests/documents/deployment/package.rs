@@ -5,7 +5,7 @@ use std::path::Path;
 use pulldown_cmark::{Event, Parser, Tag};
 
 use super::{absolute, files, run, text};
-use crate::common::real_servers::available;
+use common::real_servers::available;
 
 #[test]
 fn package_has_its_libraries_completions_and_manual_pages_and_no_dead_link() {

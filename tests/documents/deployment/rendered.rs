@@ -7,8 +7,8 @@ use serde_json::Value;
 
 use super::operator;
 use super::{absolute, as_text, list, run, text, tool, yaml};
-use crate::common::real_servers::available;
-use crate::common::tools::kubectl;
+use common::real_servers::available;
+use common::tools::kubectl;
 
 const OVERLAYS: [&str; 4] = ["base", "ha", "persistence", "sharded"];
 

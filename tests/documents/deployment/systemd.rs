@@ -7,7 +7,7 @@ use clap::Parser;
 use rce_daemon::cli::Cli;
 
 use super::{run, text};
-use crate::common::real_servers::available;
+use common::real_servers::available;
 
 const UNIT: &str = "deploy/systemd/redis-cluster-exporter.service";
 

@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::blocks::{codes, replace_block, table};
 use super::questions::{QUESTIONS, Question};
-use crate::common::config_example::config_keys;
+use common::config_example::config_keys;
 
 /// The document with current tables.
 pub(crate) fn update(document: &str) -> String {

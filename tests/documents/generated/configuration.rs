@@ -7,7 +7,7 @@ use rce_daemon::cli::Cli;
 use rce_polling::config::{self, PREFIX, Sources};
 
 use super::blocks::{replace_block, table};
-use crate::common::config_example::{ConfigKey, config_keys};
+use common::config_example::{ConfigKey, config_keys};
 
 /// Headings, each with the beginning of the keys below it.
 const SECTIONS: [(&str, &str); 7] = [

@@ -1,7 +1,7 @@
 //! The text of `/metrics`: how long it is cached, and what promtool finds in it.
 
-use crate::common::analyzed_replies::analyze_replies;
-use crate::common::{captures, web};
+use common::analyzed_replies::analyze_replies;
+use common::{captures, web};
 
 use std::io::{Read, Write};
 use std::process::{Command, Stdio};
@@ -193,7 +193,7 @@ async fn promtool_accepts_the_classic_text() {
 
     let text = get(&server, "/metrics").await;
     assert!(text.text().contains("rediscluster_up{"));
-    if !crate::common::real_servers::available("promtool") {
+    if !common::real_servers::available("promtool") {
         return;
     }
 

@@ -1,7 +1,7 @@
 //! The command `healthcheck` with a healthy exporter, a stalled one, one that does not respond, and another program.
 
-use crate::common::ports::free_port;
-use crate::common::web;
+use common::ports::free_port;
+use common::web;
 
 use std::net::SocketAddr;
 use std::sync::Arc;

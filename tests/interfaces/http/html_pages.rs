@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use crate::common::analyzed_replies::analyze_replies;
-use crate::common::hostile::{replies_with, strange_texts};
-use crate::common::html_page::Page;
-use crate::common::scenario::{Analyzer, analyze, analyze_second};
-use crate::common::simulated_cluster::Cluster;
-use crate::common::web::{ask, get, limits, now, result, start};
+use common::analyzed_replies::analyze_replies;
+use common::hostile::{replies_with, strange_texts};
+use common::html_page::Page;
+use common::scenario::{Analyzer, analyze, analyze_second};
+use common::simulated_cluster::Cluster;
+use common::web::{ask, get, limits, now, result, start};
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::commands::CommandId;
 use rce_cluster::model::address::{Address, AddressTranslator};

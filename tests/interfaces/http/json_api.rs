@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::common::scenario::Analyzer;
-use crate::common::simulated_cluster::{Cluster, START, Server as Played};
-use crate::common::web::{Server, ask, get, limits, now, result, start};
+use common::scenario::Analyzer;
+use common::simulated_cluster::{Cluster, START, Server as Played};
+use common::web::{Server, ask, get, limits, now, result, start};
 use jsonschema::Validator;
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::commands::CommandId;

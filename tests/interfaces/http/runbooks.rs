@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 
 use rce_diagnosis::checks::CHECKS;
 
-use crate::common::exporter::Exporter;
-use crate::common::fake_cluster::Served;
-use crate::common::real_servers::await_that;
-use crate::common::simulated_cluster::Cluster;
-use crate::common::tools::files;
+use common::exporter::Exporter;
+use common::fake_cluster::Served;
+use common::real_servers::await_that;
+use common::simulated_cluster::Cluster;
+use common::tools::files;
 
 /// The names that the code gives to nodes and values in templates. The constant of a role has the name of that role.
 fn list_placeholders() -> BTreeSet<String> {

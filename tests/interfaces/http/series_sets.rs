@@ -2,12 +2,12 @@
 
 use rce_output::metrics::SeriesSet;
 
-use crate::common::exporter::Exporter;
-use crate::common::fake_cluster::Served;
-use crate::common::real_servers::await_that;
-use crate::common::samples::Samples;
-use crate::common::simulated_cluster::Cluster;
-use crate::common::web::{ask, get, limits, now, result, start};
+use common::exporter::Exporter;
+use common::fake_cluster::Served;
+use common::real_servers::await_that;
+use common::samples::Samples;
+use common::simulated_cluster::Cluster;
+use common::web::{ask, get, limits, now, result, start};
 
 /// The names and labels of the series in a response, sorted.
 fn list_series(exporter: &Exporter, path: &str) -> Vec<(String, String)> {

@@ -1,6 +1,6 @@
 //! The HTTP server over real sockets.
 
-use crate::common::web;
+use common::web;
 
 mod attack;
 mod connections;

@@ -11,13 +11,13 @@ use rce_output::status::check_report::{self, BriefOptions};
 use rce_output::status::{self, ClusterStatus, api};
 use serde_json::{Value as Json, json};
 
-use crate::common::analyzed_replies::{analyze_replies, samples};
-use crate::common::captures;
-use crate::common::html_page::Page;
-use crate::common::samples::Samples;
-use crate::common::scenario::{Analyzer, analyze};
-use crate::common::simulated_cluster::Cluster;
-use crate::common::working_cluster::{MB, add_lag, poll_until, simulate_work};
+use common::analyzed_replies::{analyze_replies, samples};
+use common::captures;
+use common::html_page::Page;
+use common::samples::Samples;
+use common::scenario::{Analyzer, analyze};
+use common::simulated_cluster::Cluster;
+use common::working_cluster::{MB, add_lag, poll_until, simulate_work};
 
 /// The figures of a node in JSON, and the metric of each.
 const NODE_METRICS: [(&str, &str); 8] = [

@@ -9,10 +9,10 @@ use rce_cluster::model::address::Address;
 use rce_cluster::model::cluster_nodes::FailureFlag;
 use rce_output::status::check_report::{BriefOptions, TextOptions, render_text};
 
-use crate::common::captures;
-use crate::common::golden::{golden, golden_output};
-use crate::common::scenario::Analyzer;
-use crate::common::simulated_cluster::{Cluster, Link};
+use common::captures;
+use common::golden::{golden, golden_output};
+use common::scenario::Analyzer;
+use common::simulated_cluster::{Cluster, Link};
 
 const GIGABYTE: u64 = 1_000_000_000;
 

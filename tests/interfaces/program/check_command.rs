@@ -5,10 +5,10 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::common::captures::{self, State};
-use crate::common::fake_cluster::Served;
-use crate::common::golden::golden;
-use crate::common::simulated_cluster::Cluster;
+use common::captures::{self, State};
+use common::fake_cluster::Served;
+use common::golden::golden;
+use common::simulated_cluster::Cluster;
 use rce_cluster::commands::{CommandId, Replies};
 use rce_diagnosis::checks::CHECKS;
 use rce_polling::capture::{self, Anonymiser};

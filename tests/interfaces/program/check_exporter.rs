@@ -7,10 +7,10 @@ use clap::Parser;
 use rce_daemon::cli::{Cli, Subcommand};
 use serde_json::Value as Json;
 
-use crate::common::ports::free_port;
-use crate::common::simulated_cluster::{Cluster, START};
-use crate::common::web::{Server, limits, now, start};
-use crate::common::working_cluster::{MB, poll_until, simulate_work};
+use common::ports::free_port;
+use common::simulated_cluster::{Cluster, START};
+use common::web::{Server, limits, now, start};
+use common::working_cluster::{MB, poll_until, simulate_work};
 
 /// Runs the command, and returns its exit code and all its output.
 async fn check(url: &str, flags: &[&str]) -> (i32, String) {

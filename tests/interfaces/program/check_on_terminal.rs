@@ -3,11 +3,11 @@
 use std::io::{BufRead, BufReader};
 use std::process::{Command, Stdio};
 
-use crate::common::captures;
-use crate::common::fake_cluster::Served;
-use crate::common::golden::golden_output;
-use crate::common::ports::free_port;
-use crate::common::simulated_cluster::Cluster;
+use common::captures;
+use common::fake_cluster::Served;
+use common::golden::golden_output;
+use common::ports::free_port;
+use common::simulated_cluster::Cluster;
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_redis-cluster-exporter");
 

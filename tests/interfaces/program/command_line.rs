@@ -7,10 +7,10 @@ use std::process::{Command, Stdio};
 
 use rce_daemon::cli::Cli;
 
-use crate::common::captures;
-use crate::common::dns_server::DnsServer;
-use crate::common::fake_node::FakeNode;
-use crate::common::ports::free_port;
+use common::captures;
+use common::dns_server::DnsServer;
+use common::fake_node::FakeNode;
+use common::ports::free_port;
 
 /// Runs the program with this standard output; returns its exit code and its standard error.
 fn run_into(stdout: impl Into<Stdio>, arguments: &[&str]) -> (i32, String) {

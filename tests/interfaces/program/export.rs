@@ -9,8 +9,8 @@ use serde_json::{Value, json};
 use tempfile::tempdir;
 
 use super::config::without_file_name;
-use crate::common::real_servers::available;
-use crate::common::tools::{files, run};
+use common::real_servers::available;
+use common::tools::{files, run};
 
 /// Runs the command in a directory; returns its exit code and all output.
 pub(super) fn export(directory: &Path, arguments: &str) -> (i32, String) {

@@ -7,8 +7,8 @@ use serde_json::{Value, json};
 use tempfile::tempdir;
 
 use super::export::export;
-use crate::common::real_servers::available;
-use crate::common::tools::run;
+use common::real_servers::available;
+use common::tools::run;
 
 fn read_yaml(directory: &Path, name: &str) -> Value {
     serde_saphyr::from_str(&fs::read_to_string(directory.join(name)).unwrap()).unwrap()

@@ -5,7 +5,7 @@ use std::net::{TcpListener, TcpStream};
 use std::process::Command;
 use std::thread::JoinHandle;
 
-use crate::common::real_servers::has_loopback;
+use common::real_servers::has_loopback;
 
 const CLUSTERS: &str = r#"{"clusters":[{"name":"orders"}]}"#;
 

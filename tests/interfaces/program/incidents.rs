@@ -2,10 +2,10 @@
 
 use serde_json::Value as Json;
 
-use crate::common::exporter::{CLUSTER, Exporter};
-use crate::common::fake_cluster::Served;
-use crate::common::real_servers::await_that;
-use crate::common::simulated_cluster::Cluster;
+use common::exporter::{CLUSTER, Exporter};
+use common::fake_cluster::Served;
+use common::real_servers::await_that;
+use common::simulated_cluster::Cluster;
 
 /// Waits for a line of the log with this name and these fields.
 fn await_line(exporter: &Exporter, event: &str, fields: &[(&str, &str)]) -> Json {

@@ -9,7 +9,7 @@ use std::time::Duration;
 use itertools::Itertools;
 use tempfile::NamedTempFile;
 
-use crate::common::real_servers::{HANGS, await_that};
+use common::real_servers::{HANGS, await_that};
 
 /// The running program, which is killed when dropped.
 struct Program(Child);

@@ -11,13 +11,13 @@ use rce_diagnosis::checks::CHECKS;
 use rce_output::generators::alert_name;
 use serde_json::{Value, json};
 
-use crate::common::exporter::{CLUSTER, Exporter};
-use crate::common::fake_cluster::Served;
-use crate::common::real_servers::available;
-use crate::common::scenario::{Analyzer, commands};
-use crate::common::simulated_cluster::Cluster;
-use crate::common::tools::{program_name, run, tool};
 use alertmanager::{Alertmanager, Message};
+use common::exporter::{CLUSTER, Exporter};
+use common::fake_cluster::Served;
+use common::real_servers::available;
+use common::scenario::{Analyzer, commands};
+use common::simulated_cluster::Cluster;
+use common::tools::{program_name, run, tool};
 
 const SERVICES: [&str; 5] = ["slack", "pagerduty", "opsgenie", "email", "teams"];
 

@@ -2,8 +2,8 @@
 
 use serde_json::{Value, json};
 
-use crate::common::exporter::Exporter;
-use crate::common::html_page::Page;
+use common::exporter::Exporter;
+use common::html_page::Page;
 
 /// An owner that is markup, and has the separators of a URL.
 const ODD: &str = "<b>R&D</b> \"x\"+#1";

@@ -7,9 +7,9 @@ use std::process::{Command, Stdio};
 
 use tempfile::tempdir;
 
-use crate::common::captures;
-use crate::common::golden::golden;
-use crate::common::real_servers::{Cluster, available, server};
+use common::captures;
+use common::golden::golden;
+use common::real_servers::{Cluster, available, server};
 
 const DEAD_SHARD: &str = include_str!("../../../fuzz/seeds/paste/dead-shard.txt");
 

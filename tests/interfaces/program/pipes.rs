@@ -6,8 +6,8 @@ use std::process::{Command, Stdio};
 use rce_polling::config::Secret;
 use secrecy::ExposeSecret;
 
-use crate::common::fake_cluster::Served;
-use crate::common::simulated_cluster::Cluster;
+use common::fake_cluster::Served;
+use common::simulated_cluster::Cluster;
 
 #[test]
 fn password_from_a_pipe_reaches_all_nodes() {

@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 
 use rce_daemon::cli::Cli;
 
-use crate::common::web::HANGS;
+use common::web::HANGS;
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_redis-cluster-exporter");
 

@@ -3,7 +3,7 @@
 use std::fs;
 use std::process::Command;
 
-use crate::common::tools::run;
+use common::tools::run;
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_redis-cluster-exporter");
 

@@ -7,8 +7,8 @@ use rce_polling::config::{Config, PREFIX, Secret, Sources, load, tls_files};
 use secrecy::ExposeSecret;
 use tempfile::tempdir;
 
-use crate::common::authority::Authority;
-use crate::common::simulated_cluster::Cluster;
+use common::authority::Authority;
+use common::simulated_cluster::Cluster;
 
 const YAML: &str = "clusters:\n  - name: köln\n    seeds: [10.0.0.1]\n";
 

@@ -9,8 +9,8 @@ use tokio::net::TcpListener;
 use tokio::process::Command;
 use tokio::time::timeout;
 
-use crate::common::fake_node::{FakeNode, Fault};
-use crate::common::web::HANGS;
+use common::fake_node::{FakeNode, Fault};
+use common::web::HANGS;
 
 /// Returns the program with a configuration that has these clusters, each with a name and a seed.
 fn configure(dir: &Path, clusters: &[(&str, Address)], poll: &Json) -> Command {

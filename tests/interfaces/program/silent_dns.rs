@@ -7,10 +7,10 @@ use std::time::Duration;
 use tokio::process::Command;
 use tokio::time::timeout;
 
-use crate::common::dns_server::{Answer, DnsServer};
-use crate::common::fake_node::{FakeNode, answers};
-use crate::common::simulated_cluster::Cluster;
-use crate::common::web::HANGS;
+use common::dns_server::{Answer, DnsServer};
+use common::fake_node::{FakeNode, answers};
+use common::simulated_cluster::Cluster;
+use common::web::HANGS;
 
 /// Starts a cluster of one node, which announces 10.0.0.1, and returns a command whose configuration leads to the node. The polls of the
 /// command have no time limit that a test would reach.

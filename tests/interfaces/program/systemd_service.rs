@@ -9,10 +9,10 @@ use std::process::{Child, Command, Stdio};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use crate::common::exporter::await_written_log;
-use crate::common::real_servers::{end, signal};
-use crate::common::web::{self, HOUR};
 use arc_swap::ArcSwap;
+use common::exporter::await_written_log;
+use common::real_servers::{end, signal};
+use common::web::{self, HOUR};
 use rce_daemon::http::{Clusters, ServedCluster};
 use rce_daemon::systemd::SystemdNotifier;
 use tokio::sync::watch;

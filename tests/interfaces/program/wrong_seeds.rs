@@ -9,9 +9,9 @@ use rce_polling::poll::{Poller, PollerContext};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 
-use crate::common::fake_node::{FakeNode, Fault};
-use crate::common::scenario::{Analyzer, CheckedPoll, analyze_second, evidence};
-use crate::common::simulated_cluster::Cluster;
+use common::fake_node::{FakeNode, Fault};
+use common::scenario::{Analyzer, CheckedPoll, analyze_second, evidence};
+use common::simulated_cluster::Cluster;
 
 async fn assert_finding(seed: String, flags: &[(&str, &str)], wanted: &str) {
     let flags = flags

@@ -3,8 +3,8 @@
 
 use rce_output::generators::{ACL_SERVERS, acl_line};
 
-use crate::common::exporter::Exporter;
-use crate::common::real_servers::{Cluster, available, cli, server};
+use common::exporter::Exporter;
+use common::real_servers::{Cluster, available, cli, server};
 
 /// Creates the user `monitor` with the password `pw` and the recommended rights on all nodes. Older servers do not know the
 /// newer commands, so it tries each ACL line. Returns the name of the servers that the last accepted line is written for.

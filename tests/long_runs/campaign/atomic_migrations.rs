@@ -10,7 +10,7 @@ use super::server_state::ServerState;
 use super::watched_clusters::{
     LIMITS, MIGRATION_FAILED, MIGRATION_SILENT, MIGRATION_SLOW, WatchedClusters, exporter_config, wait_until,
 };
-use crate::common::real_servers::{Cluster, cli, id, set, skip};
+use common::real_servers::{Cluster, cli, id, set, skip};
 
 /// Number of keys in slot 0. With [`SAVE_DELAY`] their snapshot takes ten seconds.
 const KEYS: usize = 2000;

@@ -7,8 +7,8 @@ use std::net::{Shutdown, TcpListener, TcpStream};
 use std::sync::{Arc, Mutex};
 use std::thread::spawn;
 
-use crate::common::real_servers::{Cluster, await_that};
-use crate::common::real_servers::{id, set};
+use common::real_servers::{Cluster, await_that};
+use common::real_servers::{id, set};
 
 /// Position of the sender's id in the header of a message.
 const SENDER_ID: std::ops::Range<usize> = 40..80;

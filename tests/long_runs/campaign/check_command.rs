@@ -9,8 +9,8 @@ use serde_json::Value;
 use super::results::Results;
 use super::server_state::ServerState;
 use super::watched_clusters::wait_until;
-use crate::common::real_servers::{Cluster, await_that};
-use crate::common::real_servers::{id, set};
+use common::real_servers::{Cluster, await_that};
+use common::real_servers::{id, set};
 
 /// Messages of `redis-cli`, and what `check` reports in the same situation: the code of a check, or the list of open
 /// migrations.

@@ -11,7 +11,7 @@ use rce_trackers::forecasts::Resource;
 
 use super::results::Results;
 use super::watched_clusters::load_config;
-use crate::common::real_servers::Cluster;
+use common::real_servers::Cluster;
 
 const MINUTE: Duration = Duration::from_secs(60);
 

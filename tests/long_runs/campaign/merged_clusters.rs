@@ -4,9 +4,9 @@ use super::measurement::{Subject, evidence};
 use super::results::Results;
 use super::server_state::ServerState;
 use super::watched_clusters::{LIMITS, WatchedClusters, exporter_config, wait_until};
-use crate::common::naive_parser::NaiveRow;
-use crate::common::real_servers::Cluster;
-use crate::common::real_servers::id;
+use common::naive_parser::NaiveRow;
+use common::real_servers::Cluster;
+use common::real_servers::id;
 
 pub(crate) fn scenario(table: &Results) {
     let one = Cluster::of(3, 0).node_timeout_ms(3000).boot();

@@ -54,8 +54,8 @@ use std::time::Instant;
 
 use self::planned_operations::is_full_run;
 use self::results::{COMPARED_HEAD, HEAD, Results, summary_cells};
-use crate::common::real_servers::{available, server};
 use crate::results_page::Table;
+use common::real_servers::{available, server};
 
 /// Number of clusters that run at the same time.
 const MAX_CLUSTERS: usize = 4;

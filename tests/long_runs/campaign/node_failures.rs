@@ -4,8 +4,8 @@ use super::measurement::{Measurement, Subject, evidence};
 use super::results::Results;
 use super::server_state::ServerState;
 use super::watched_clusters::WatchedClusters;
-use crate::common::real_servers::Cluster;
-use crate::common::real_servers::{await_that, id, set, skip};
+use common::real_servers::Cluster;
+use common::real_servers::{await_that, id, set, skip};
 
 /// A slot of the first primary.
 const SLOT: u16 = 0;

@@ -5,8 +5,8 @@ use super::measurement::{Subject, evidence};
 use super::results::Results;
 use super::server_state::ServerState;
 use super::watched_clusters::WatchedClusters;
-use crate::common::real_servers::set;
-use crate::common::real_servers::{Cluster, await_that};
+use common::real_servers::set;
+use common::real_servers::{Cluster, await_that};
 
 pub(crate) fn scenario(table: &Results) {
     let cluster = Cluster::of(3, 1).node_timeout_ms(2000).boot();

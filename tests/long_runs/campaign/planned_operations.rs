@@ -8,8 +8,8 @@ use super::measurement::{AllowedP1, evidence};
 use super::results::Results;
 use super::server_state::ServerState;
 use super::watched_clusters::{DEFAULTS, WatchedClusters, exporter_config};
-use crate::common::real_servers::id;
-use crate::common::real_servers::{Cluster, await_that};
+use common::real_servers::id;
+use common::real_servers::{Cluster, await_that};
 
 /// Findings that are true for some seconds when a primary restarts without a failover. Its slots are unavailable until it
 /// has loaded its data. Then it replies CLUSTERDOWN for two more seconds, in which it could learn of a failover. This

@@ -8,8 +8,8 @@ use super::measurement::{Subject, evidence};
 use super::results::Results;
 use super::server_state::ServerState;
 use super::watched_clusters::WatchedClusters;
-use crate::common::real_servers::set;
-use crate::common::real_servers::{Cluster, await_that};
+use common::real_servers::set;
+use common::real_servers::{Cluster, await_that};
 
 /// Size of the replication backlog in bytes; the server allocates it only as needed.
 const BACKLOG: &str = "4294967296";

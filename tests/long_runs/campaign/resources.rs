@@ -8,8 +8,8 @@ use super::measurement::{Subject, evidence};
 use super::results::Results;
 use super::server_state::ServerState;
 use super::watched_clusters::{LIMITS, WatchedClusters, exporter_config};
-use crate::common::real_servers::Cluster;
-use crate::common::real_servers::set;
+use common::real_servers::Cluster;
+use common::real_servers::set;
 
 /// Polls until a fluctuating value is reported: six in a row must show it, and the first may have begun too early.
 const POLLS_TO_CONFIRM: usize = 7;

@@ -7,8 +7,8 @@ use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::time::Duration;
 
-use crate::common::naive_parser::NaiveRow;
-use crate::common::real_servers::{Cluster, field};
+use common::naive_parser::NaiveRow;
+use common::real_servers::{Cluster, field};
 
 /// Time limit of each command to a node, which may hang.
 const TIMEOUT: Duration = Duration::from_millis(300);

@@ -4,8 +4,8 @@ use super::measurement::{Subject, evidence};
 use super::results::Results;
 use super::server_state::ServerState;
 use super::watched_clusters::{LIMITS, STALLED_AFTER, WatchedClusters, exporter_config};
-use crate::common::real_servers::Cluster;
-use crate::common::real_servers::id;
+use common::real_servers::Cluster;
+use common::real_servers::id;
 
 /// Polls until orphaned keys are reported. The three primaries are counted in turn. The first count may have begun too early, and
 /// two counts in a row must find the keys. Each of them is followed by one of all slots, and takes many polls on a busy machine.

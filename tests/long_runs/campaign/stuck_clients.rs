@@ -13,7 +13,7 @@ use super::measurement::{Subject, evidence};
 use super::results::Results;
 use super::server_state::ServerState;
 use super::watched_clusters::{WatchedClusters, exporter_config, wait_until};
-use crate::common::real_servers::Cluster;
+use common::real_servers::Cluster;
 
 const CODE: &str = "failover_traffic_missing";
 const LIMITS: &str = "{ failover_recent_seconds: 6s, failover_traffic_seconds: 1s }";

@@ -19,7 +19,7 @@ use tokio::sync::watch;
 use super::measurement::Measurement;
 use super::results::Results;
 use super::server_state::{ServerState, last_problem};
-use crate::common::real_servers::Cluster;
+use common::real_servers::Cluster;
 
 /// For how many seconds [`LIMITS`] reports a failover.
 pub(crate) const FAILOVER_RECENT: u64 = 6;

@@ -3,10 +3,10 @@
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use crate::common::dns_server::{Answer, DnsServer};
-use crate::common::exporter::Exporter;
-use crate::common::simulated_servers::{Deviation, Fleet, Shape};
 use crate::soak_run::Over;
+use common::dns_server::{Answer, DnsServer};
+use common::exporter::Exporter;
+use common::simulated_servers::{Deviation, Fleet, Shape};
 
 /// Number of primaries of the healthy cluster; each has one replica.
 const PRIMARIES: usize = 30;

@@ -16,11 +16,11 @@ use std::time::{Duration, Instant};
 use self::faults::{Clusters, HEALTHY, PANICS, SEEDS, UNRESOLVED, host_names};
 use self::notify_socket::NotifySocket;
 use self::report::{Measurements, Scrapes};
-use crate::common::dns_server::DnsServer;
-use crate::common::exporter::Exporter;
 use crate::results_page::Table;
 use crate::soak_run::load::{SCRAPES, ask};
 use crate::soak_run::{Over, Raise, slow_clients};
+use common::dns_server::DnsServer;
+use common::exporter::Exporter;
 
 /// Poll interval, and the flags that set it and the time limit of a poll.
 const INTERVAL: Duration = Duration::from_secs(2);

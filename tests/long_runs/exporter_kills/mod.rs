@@ -14,11 +14,9 @@ use rce_analysis::history::SavedState;
 use rce_cluster::model::time::{WallClock, WallTime};
 use rustix::process::{Pid, Signal, kill_process};
 
-use crate::common::exporter::CLUSTER;
-use crate::common::real_servers::{Cluster, HANGS, available, end, server};
-use crate::common::state_directory::{
-    StateDirectory, count_messages, is_data_lost, lose_keys, stop, write_keys,
-};
+use common::exporter::CLUSTER;
+use common::real_servers::{Cluster, HANGS, available, end, server};
+use common::state_directory::{StateDirectory, count_messages, is_data_lost, lose_keys, stop, write_keys};
 
 const TEMPORARY: &str = ".e2e.state.tmp";
 

@@ -14,8 +14,8 @@ use std::time::{Duration, Instant};
 
 use self::profile::{Profile, ShownCluster, profiles};
 use self::proxy::Proxy;
-use crate::common::exporter::{CLUSTER, Exporter};
-use crate::common::real_servers::{Cluster, available, server};
+use common::exporter::{CLUSTER, Exporter};
+use common::real_servers::{Cluster, available, server};
 use serde_json::Value;
 
 /// The profiles that are always played: one that refuses commands as forbidden, and one without a cluster bus.

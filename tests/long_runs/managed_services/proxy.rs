@@ -9,7 +9,7 @@ use std::thread::{JoinHandle, spawn};
 use rce_cluster::model::reply::Reply;
 
 use super::profile::ShownCluster;
-use crate::common::resp::take_request;
+use common::resp::take_request;
 
 /// The running endpoints. They end when the proxy is dropped.
 pub(crate) struct Proxy {

@@ -9,9 +9,9 @@ use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
-use crate::common::real_servers::available;
-use crate::common::simulated_servers::{Deviation, Fleet, Shape};
 use crate::paging_chain::chain::{AlertingChain, alertmanager_program, prometheus_program};
+use common::real_servers::available;
+use common::simulated_servers::{Deviation, Fleet, Shape};
 
 /// Each owner, and the webhook that gets its pages. The last one has no route of its own.
 const OWNERS: [(&str, &str); 3] = [("payments", "/payments"), ("search", "/search"), ("media", "/p1")];

@@ -14,9 +14,9 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use super::receiver::Receiver;
-use crate::common::exporter::Exporter;
-use crate::common::real_servers::{await_that, end, free_port};
-use crate::common::scrape_jobs::export_jobs;
+use common::exporter::Exporter;
+use common::real_servers::{await_that, end, free_port};
+use common::scrape_jobs::export_jobs;
 
 /// The Prometheus program: `RCE_PROMETHEUS`, or the installed one.
 pub(crate) fn prometheus_program() -> String {
@@ -191,7 +191,7 @@ impl AlertingChain {
         change(&mut config);
         fs::write(file, config.to_string()).expect("configuration");
 
-        crate::common::tools::run(
+        common::tools::run(
             "curl",
             &["-sSf", "-X", "POST", &format!("http://{}/-/reload", self.alertmanager)],
         );

@@ -6,8 +6,8 @@ use std::time::Duration;
 use super::incident::{Fault, WatchedCluster};
 use crate::campaign::bus::BusRelays;
 use crate::campaign::load::{LoadGenerator, write_bytes};
-use crate::common::real_servers::{Cluster, await_that};
-use crate::common::real_servers::{id, set};
+use common::real_servers::{Cluster, await_that};
+use common::real_servers::{id, set};
 
 /// Whether `by` flags the node PFAIL or FAIL.
 fn flags(cluster: &Cluster, by: &str, node: &str) -> bool {

@@ -18,8 +18,8 @@ use std::thread::scope;
 
 use self::chain::{AlertingChain, alertmanager_program, prometheus_program};
 use self::incident::WatchedCluster;
-use crate::common::real_servers::{Cluster, available, server};
 use crate::results_page::Table;
+use common::real_servers::{Cluster, available, server};
 
 /// Name, number of primaries, and replicas of each cluster. Those after the first [`SHORT_RUN`] need `CAMPAIGN=full`.
 const CLUSTERS: [(&str, usize, usize); 7] = [

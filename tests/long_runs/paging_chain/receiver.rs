@@ -6,7 +6,7 @@ use std::time::Instant;
 
 use serde_json::Value;
 
-use crate::common::notification_services::start_webhook;
+use common::notification_services::start_webhook;
 
 /// An alert that started to fire, or was resolved.
 #[derive(Clone, Debug)]

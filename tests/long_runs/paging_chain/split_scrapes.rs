@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use super::chain::{AlertingChain, alertmanager_program, prometheus_program};
 use super::receiver::Notice;
 use crate::campaign::bus::BusRelays;
-use crate::common::real_servers::{Cluster, available, await_that, server, set};
+use common::real_servers::{Cluster, available, await_that, server, set};
 
 const NAME: &str = "scrapes";
 const CHOICES: [&str; 3] = ["all", "split", "rules"];

@@ -9,9 +9,9 @@ use rce_output::generators::{ACL_SERVERS, acl_line};
 
 use super::{Over, now};
 use crate::campaign::server_state::{ServerState, last_problem};
-use crate::common::exporter::Exporter;
-use crate::common::naive_parser::NaiveRow;
-use crate::common::real_servers::{Cluster, id};
+use common::exporter::Exporter;
+use common::naive_parser::NaiveRow;
+use common::real_servers::{Cluster, id};
 
 /// Time limit for a cluster to recover. After it the test continues, but later misses have no explanation.
 const PATIENCE: Duration = Duration::from_secs(120);

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use flate2::read::GzDecoder;
 
 use super::Over;
-use crate::common::client::{Client, Response};
+use common::client::{Client, Response};
 
 /// Scrapes per second of each scraper.
 pub(crate) const PER_SCRAPER: u32 = 50;

@@ -30,10 +30,10 @@ use self::requirements::Seen;
 use self::watch::Sample;
 use crate::campaign::server_state::ServerState;
 use crate::campaign::version;
-use crate::common::client::Client;
-use crate::common::exporter::Exporter;
-use crate::common::real_servers::{Cluster, available, await_that, server};
-use crate::common::samples::Samples;
+use common::client::Client;
+use common::exporter::Exporter;
+use common::real_servers::{Cluster, available, await_that, server};
+use common::samples::Samples;
 
 /// From this number of minutes on, half of the run is longer than the allocator needs to settle.
 const LONG_RUN_MINUTES: f64 = 25.0;

@@ -6,9 +6,9 @@ use std::time::{Duration, Instant};
 use itertools::Itertools;
 
 use super::{Over, now};
-use crate::common::client::Client;
-use crate::common::process_usage::Usage;
-use crate::common::samples::Samples;
+use common::client::Client;
+use common::process_usage::Usage;
+use common::samples::Samples;
 
 /// Time between two scrapes, short enough to see every poll.
 const LOOK: Duration = Duration::from_millis(300);

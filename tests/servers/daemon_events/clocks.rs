@@ -5,9 +5,9 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use serde_json::Value;
 
 use super::{REACHABLE, cluster_metric, start_clusters, wait_until_reachable};
-use crate::common::exporter::{CLUSTER, Exporter};
-use crate::common::samples::Samples;
-use crate::common::simulated_servers::Deviation;
+use common::exporter::{CLUSTER, Exporter};
+use common::samples::Samples;
+use common::simulated_servers::Deviation;
 
 const POLLS: &str = "rediscluster_exporter_polls_total";
 

@@ -6,9 +6,9 @@ mod clocks;
 mod panics;
 mod reload;
 
-use crate::common::exporter::Exporter;
-use crate::common::samples::Samples;
-use crate::common::simulated_servers::{Fleet, Shape};
+use common::exporter::Exporter;
+use common::samples::Samples;
+use common::simulated_servers::{Fleet, Shape};
 
 const CONNECTS: &str = "rediscluster_exporter_connects_total";
 const POLLS: &str = "rediscluster_exporter_polls_total";

@@ -5,13 +5,13 @@ use super::{
     cluster_metric, config_entry, start_clusters, wait_for_polls, wait_until_keys_counted,
     wait_until_reachable,
 };
-use crate::common::exporter::Exporter;
-use crate::common::real_servers::await_that;
+use common::exporter::Exporter;
+use common::real_servers::await_that;
 
 const PANICS: &str = "rediscluster_exporter_polls_panicked_total";
 const NODE_UP: &str = "rediscluster_node_up";
 
-fn clusters(fleet: &crate::common::simulated_servers::Fleet, numbers: &[usize]) -> String {
+fn clusters(fleet: &common::simulated_servers::Fleet, numbers: &[usize]) -> String {
     format!("clusters:\n{}", numbers.iter().map(|number| config_entry(fleet, *number)).collect::<String>())
 }
 
@@ -126,6 +126,6 @@ fn counts_a_panic_of_the_pings_and_restarts_them_while_polls_continue() {
     assert!(exporter.terminate().success());
 }
 
-fn samples_of(samples: &crate::common::samples::Samples, cluster: &str) -> usize {
+fn samples_of(samples: &common::samples::Samples, cluster: &str) -> usize {
     samples.all(NODE_UP, &[("redis_cluster", cluster)]).count()
 }

@@ -4,8 +4,8 @@ use super::{
     CONNECTS, POLLS, cluster_metric, config_entry, connected, start_clusters, wait_for_polls,
     wait_until_keys_counted, wait_until_reachable,
 };
-use crate::common::exporter::{Exporter, Response};
-use crate::common::real_servers::free_port;
+use common::exporter::{Exporter, Response};
+use common::real_servers::free_port;
 
 const LAST_RELOAD_SUCCESSFUL: &str = "rediscluster_exporter_config_last_reload_successful";
 const RESTART_REQUIRED: &str = "rediscluster_exporter_config_restart_required";
@@ -195,7 +195,7 @@ fn changes_listen_addresses_without_closing_the_remaining_one() {
     let samples = wait_for_polls(&exporter, "c0");
     assert_eq!(cluster_metric(&samples, CONNECTS, "c0"), cluster_metric(&before, CONNECTS, "c0"));
 
-    crate::common::real_servers::await_that("the first address is free again", || {
+    common::real_servers::await_that("the first address is free again", || {
         std::net::TcpListener::bind(&first).is_ok()
     });
     assert!(exporter.terminate().success());

@@ -6,12 +6,12 @@ use std::time::{Duration, Instant};
 
 use tempfile::TempDir;
 
-use crate::common::exporter::Exporter;
-use crate::common::fake_cluster::Served;
-use crate::common::fake_node::Fault;
-use crate::common::real_servers::HANGS;
-use crate::common::samples::{Labels, Samples};
-use crate::common::simulated_cluster::Cluster;
+use common::exporter::Exporter;
+use common::fake_cluster::Served;
+use common::fake_node::Fault;
+use common::real_servers::HANGS;
+use common::samples::{Labels, Samples};
+use common::simulated_cluster::Cluster;
 
 /// Memory that a debug build of the exporter may use for six or a hundred nodes, whatever their faults. It needs 35 MB. A reply
 /// may take 16 MiB, and twice that while its buffer grows.

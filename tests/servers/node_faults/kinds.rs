@@ -3,8 +3,8 @@
 use super::fault_test::FaultBegins::{OnNextConnection, OnOpenConnection};
 use super::fault_test::{FaultTest, Timing};
 use super::many::affect_no_other_node;
-use crate::common::fake_node::Fault;
-use crate::common::simulated_cluster::Cluster;
+use common::fake_node::Fault;
+use common::simulated_cluster::Cluster;
 
 /// One test per line: its name, the fault, on which connection it begins, and the error kinds that may report it.
 macro_rules! faults {

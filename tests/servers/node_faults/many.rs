@@ -1,9 +1,9 @@
 //! Faults of several nodes at the same time.
 
 use super::fault_test::{FaultBegins, FaultTest, Timing, reachable};
-use crate::common::fake_cluster::Served;
-use crate::common::fake_node::Fault;
-use crate::common::simulated_cluster::Cluster;
+use common::fake_cluster::Served;
+use common::fake_node::Fault;
+use common::simulated_cluster::Cluster;
 
 /// Polls during the fault.
 const ROUNDS: usize = 3;

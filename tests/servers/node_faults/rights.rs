@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use super::fault_test::{FaultBegins, FaultTest, Timing, reachable};
-use crate::common::fake_node::Fault;
-use crate::common::samples::Samples;
-use crate::common::simulated_cluster::Cluster;
+use common::fake_node::Fault;
+use common::samples::Samples;
+use common::simulated_cluster::Cluster;
 
 /// Metrics from CLUSTER INFO, CLUSTER NODES and CLUSTER LINKS of the node.
 const BY_CLUSTER: [&str; 12] = [

@@ -5,10 +5,10 @@ use std::time::Duration;
 use rce_cluster::model::reply::Reply;
 
 use super::fault_test::reachable;
-use crate::common::exporter::Exporter;
-use crate::common::fake_cluster::Served;
-use crate::common::fake_node::Fault;
-use crate::common::simulated_cluster::Cluster;
+use common::exporter::Exporter;
+use common::fake_cluster::Served;
+use common::fake_node::Fault;
+use common::simulated_cluster::Cluster;
 
 /// The last slots that the second and the third primary own.
 const LAST: [(&str, &str); 2] = [("m2", "10921"), ("m3", "16383")];

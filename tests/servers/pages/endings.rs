@@ -1,7 +1,7 @@
 //! What is unknown, or only no longer reported, is not shown as good news.
 
 use super::site::{CLUSTER_PAGE, Site, assert_contains, assert_lacks, fail_nodes};
-use crate::common::simulated_cluster::Cluster;
+use common::simulated_cluster::Cluster;
 
 #[test]
 fn unreachable_cluster_has_no_count_of_zero() {

@@ -4,7 +4,7 @@ use serde_json::json;
 
 use super::site::{CLUSTER_PAGE, Site, assert_contains};
 use super::watched_keys::{build_group, build_list, build_stream, poll_keys};
-use crate::common::simulated_cluster::Cluster;
+use common::simulated_cluster::Cluster;
 use rce_cluster::model::address::Address;
 use rce_diagnosis::checks::CHECKS;
 

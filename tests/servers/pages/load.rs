@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::site::{CLUSTER_PAGE, INTERVAL, Site, assert_contains, assert_lacks, fail_nodes};
-use crate::common::simulated_cluster::Cluster;
+use common::simulated_cluster::Cluster;
 
 /// The calls per second of one command on one node.
 struct Rate {

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::site::{CLUSTER_PAGE, Site, assert_contains, assert_lacks, fail_nodes};
-use crate::common::simulated_cluster::Cluster;
+use common::simulated_cluster::Cluster;
 
 const ICON: &str = "document.querySelector('link[rel=icon]').href";
 

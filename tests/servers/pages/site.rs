@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use tokio::runtime::Runtime;
 
-use crate::common::browser::Browser;
-use crate::common::simulated_cluster::Cluster;
-use crate::common::web::{self, HOUR, Server};
+use common::browser::Browser;
+use common::simulated_cluster::Cluster;
+use common::web::{self, HOUR, Server};
 use rce_analysis::history::History;
 use rce_analysis::poll_result::{AnalysisSettings, PollResult, analyze};
 use rce_cluster::model::cluster_nodes::FailureFlag;

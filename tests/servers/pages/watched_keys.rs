@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::site::{CLUSTER_PAGE, Site, assert_contains, assert_lacks};
-use crate::common::simulated_cluster::Cluster;
+use common::simulated_cluster::Cluster;
 use rce_cluster::model::watched_keys::{ConsumerGroup, KeyContents, OverdueJobs, StreamGroups, WatchedKey};
 
 pub(super) fn build_list(name: &str, length: u64) -> WatchedKey {

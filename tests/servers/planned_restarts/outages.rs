@@ -4,8 +4,8 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value as Json;
 
-use crate::common::exporter::{CLUSTER, Exporter};
-use crate::common::real_servers::{Cluster, available, await_that, id, server};
+use common::exporter::{CLUSTER, Exporter};
+use common::real_servers::{Cluster, available, await_that, id, server};
 
 const NODE_TIMEOUT_MS: u32 = 1500;
 /// Longer than a failover takes with [`NODE_TIMEOUT_MS`].

@@ -15,9 +15,9 @@ use serde_json::Value as Json;
 use tempfile::TempDir;
 
 use crate::campaign::load::LoadGenerator;
-use crate::common::authority::Authority;
-use crate::common::exporter::{CLUSTER, Exporter};
-use crate::common::real_servers::{Cluster, available, await_that, cli_program, server};
+use common::authority::Authority;
+use common::exporter::{CLUSTER, Exporter};
+use common::real_servers::{Cluster, available, await_that, cli_program, server};
 
 /// The scripts that the manual recommends, by name.
 fn list_documented_scripts() -> Vec<(String, String)> {

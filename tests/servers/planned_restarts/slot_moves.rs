@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::io::Write;
 use std::process::{Command, Stdio};
 
-use crate::common::real_servers::{Cluster, available, await_that, cli_program, server};
+use common::real_servers::{Cluster, available, await_that, cli_program, server};
 use serde_json::Value as Json;
 
 /// Keys of the cluster.

@@ -6,8 +6,8 @@ use std::process::Command;
 use serde_json::Value as Json;
 
 use super::scripts::{Tools, boot};
-use crate::common::exporter::Exporter;
-use crate::common::real_servers::{Cluster, HANGS, available, await_that, cli_program, free_port, server};
+use common::exporter::Exporter;
+use common::real_servers::{Cluster, HANGS, available, await_that, cli_program, free_port, server};
 
 /// The first YAML block of a page that contains `text`.
 fn find_yaml(page: &str, text: &str) -> Json {

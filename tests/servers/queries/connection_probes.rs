@@ -13,11 +13,11 @@ use rce_polling::exporter_metrics::ClusterCounters;
 use rce_polling::poll::{Poller, PollerContext};
 use tokio::runtime::Runtime;
 
-use crate::common::fake_cluster::Served;
-use crate::common::fake_node::{FakeNode, Fault};
-use crate::common::node_client::cluster;
-use crate::common::real_servers::HANGS;
-use crate::common::simulated_cluster::Cluster;
+use common::fake_cluster::Served;
+use common::fake_node::{FakeNode, Fault};
+use common::node_client::cluster;
+use common::real_servers::HANGS;
+use common::simulated_cluster::Cluster;
 
 /// A single node with a poll loop.
 struct Watched {

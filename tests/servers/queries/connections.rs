@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use crate::common::dns_server::{Answer, DnsServer};
-use crate::common::fake_node::{FakeNode, Fault};
-use crate::common::node_client::{TestClient, cluster, kind, with_password_file};
+use common::dns_server::{Answer, DnsServer};
+use common::fake_node::{FakeNode, Fault};
+use common::node_client::{TestClient, cluster, kind, with_password_file};
 use rce_cluster::commands::{COMMANDS, CommandId, OptIns, QUERIED_SETTINGS, Replies};
 use rce_cluster::model::address::{Address, Target};
 use rce_cluster::model::errors::QueryError;

@@ -2,7 +2,7 @@
 
 use std::net::{IpAddr, Ipv4Addr};
 
-use crate::common::dns_server::{Answer, DnsServer};
+use common::dns_server::{Answer, DnsServer};
 use rce_cluster::model::address::Address;
 use rce_cluster::model::errors::QueryError;
 use rce_polling::dns::Resolver;

@@ -14,11 +14,11 @@ use rce_polling::capture::{self, Anonymiser};
 use rce_polling::config::{self, Credentials, Secret, Tls};
 use tokio::net::TcpStream;
 
-use crate::common::authority::Authority;
-use crate::common::fake_node::{FakeNode, Fault, Script};
-use crate::common::node_client::{TestClient, cluster};
-use crate::common::scenario::evidence;
-use crate::common::simulated_cluster::Cluster;
+use common::authority::Authority;
+use common::fake_node::{FakeNode, Fault, Script};
+use common::node_client::{TestClient, cluster};
+use common::scenario::evidence;
+use common::simulated_cluster::Cluster;
 
 /// Settings of the exporter, a node that it cannot query with them, and why.
 type Case = (config::Cluster, Script, ErrorCause);

@@ -2,8 +2,8 @@
 
 use std::time::{Duration, Instant};
 
-use crate::common::fake_node::{FakeNode, Fault};
-use crate::common::node_client::{TIMEOUT, TestClient, cluster, kind};
+use common::fake_node::{FakeNode, Fault};
+use common::node_client::{TIMEOUT, TestClient, cluster, kind};
 use rce_cluster::commands::CommandId;
 use rce_cluster::model::errors::QueryError;
 use rce_cluster::model::reply::Reply;

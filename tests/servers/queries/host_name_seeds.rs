@@ -5,11 +5,11 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::common::dns_server::{Answer, DnsServer};
-use crate::common::fake_cluster::Served;
-use crate::common::fake_node::{FakeNode, Fault, answers};
-use crate::common::simulated_cluster::Cluster;
-use crate::common::web;
+use common::dns_server::{Answer, DnsServer};
+use common::fake_cluster::Served;
+use common::fake_node::{FakeNode, Fault, answers};
+use common::simulated_cluster::Cluster;
+use common::web;
 use rce_analysis::history::History;
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::address::{Address, Target};
@@ -46,8 +46,7 @@ fn poller(server: &DnsServer, name: &str, seeds: &[&str], port: u16, poll: Poll)
     let seeds = seeds.iter().map(|host| Target::Tcp(Address::new(host, port))).collect();
     let password = Some(Secret::Value(Served::password().into()));
     let credentials = Credentials { password, ..Credentials::default() };
-    let cluster =
-        config::Cluster { name: name.into(), seeds, credentials, ..crate::common::node_client::cluster() };
+    let cluster = config::Cluster { name: name.into(), seeds, credentials, ..common::node_client::cluster() };
     let context = PollerContext { resolver: Some(server.resolver()), ..PollerContext::default() };
     Poller::new(&Arc::new(cluster), poll, History::default(), context)
 }

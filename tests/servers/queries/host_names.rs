@@ -9,10 +9,10 @@ use rce_output::status::check_report::render_json;
 use rce_polling::config::{self, Poll};
 use rce_polling::poll::{Poller, PollerContext};
 
-use crate::common::dns_server::{Answer, DnsServer};
-use crate::common::fake_node::{FakeNode, answers};
-use crate::common::node_client::cluster;
-use crate::common::simulated_cluster::Cluster;
+use common::dns_server::{Answer, DnsServer};
+use common::fake_node::{FakeNode, answers};
+use common::node_client::cluster;
+use common::simulated_cluster::Cluster;
 
 #[tokio::test]
 async fn address_is_looked_up_in_the_hosts_file_and_then_in_dns() {

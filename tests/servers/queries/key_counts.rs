@@ -5,9 +5,9 @@ use std::future::pending;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::common::fake_cluster::Served;
-use crate::common::fake_node::Fault;
-use crate::common::simulated_cluster::Cluster;
+use common::fake_cluster::Served;
+use common::fake_node::Fault;
+use common::simulated_cluster::Cluster;
 use rce_analysis::history::History;
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::finding::CheckState;
@@ -72,7 +72,7 @@ fn poller_with_context(served: &Served, poll: Poll, history: History, context: P
     let credentials =
         Credentials { password: Some(Secret::Value(Served::password().into())), ..Credentials::default() };
     let seeds = vec![served.node("m1").target()];
-    let cluster = Arc::new(config::Cluster { seeds, credentials, ..crate::common::node_client::cluster() });
+    let cluster = Arc::new(config::Cluster { seeds, credentials, ..common::node_client::cluster() });
     Poller::new(&cluster, poll, history, context)
 }
 

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use crate::common::fake_node::{FakeNode, answers};
-use crate::common::node_client::{TestClient, cluster};
-use crate::common::simulated_cluster::{Cluster, Server};
+use common::fake_node::{FakeNode, answers};
+use common::node_client::{TestClient, cluster};
+use common::simulated_cluster::{Cluster, Server};
 use rce_cluster::commands::CommandId;
 use rce_cluster::model::reply::Reply;
 use rce_cluster::parse::{ParseCache, parse_replies};

@@ -3,8 +3,8 @@
 use std::process::Command;
 use std::time::Duration;
 
-use crate::common::fake_node::{FakeNode, Fault};
-use crate::common::node_client::{TestClient, cluster, kind};
+use common::fake_node::{FakeNode, Fault};
+use common::node_client::{TestClient, cluster, kind};
 
 /// Peak of resident memory, in KiB.
 fn peak() -> u64 {

@@ -4,10 +4,10 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::common::exporter::Exporter;
-use crate::common::fake_node::FakeNode;
-use crate::common::node_client::{TestClient, cluster, kind};
-use crate::common::real_servers::await_that;
+use common::exporter::Exporter;
+use common::fake_node::FakeNode;
+use common::node_client::{TestClient, cluster, kind};
+use common::real_servers::await_that;
 use rce_analysis::poll_result::AnalysisSettings;
 use rce_cluster::model::errors::{ErrorCause, QueryError};
 use rce_daemon::run::capture::capture;

@@ -6,9 +6,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::common::fake_cluster::Served;
-use crate::common::fake_node::Fault;
-use crate::common::simulated_cluster::Cluster;
+use common::fake_cluster::Served;
+use common::fake_node::Fault;
+use common::simulated_cluster::Cluster;
 use rce_analysis::history::History;
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::commands::{CommandId, Replies};
@@ -74,8 +74,7 @@ impl PolledCluster {
             password: Some(Secret::Value(Served::password().into())),
             ..Credentials::default()
         };
-        let cluster =
-            Arc::new(config::Cluster { seeds, credentials, ..crate::common::node_client::cluster() });
+        let cluster = Arc::new(config::Cluster { seeds, credentials, ..common::node_client::cluster() });
 
         // The slow probes go with the first poll and with no other.
         let hour = Duration::from_secs(3600);
@@ -141,7 +140,7 @@ impl PolledCluster {
 }
 
 fn view_age(result: PollResult) -> f64 {
-    crate::common::analyzed_replies::samples(&Arc::new(result)).value("rediscluster_view_age_seconds", &[])
+    common::analyzed_replies::samples(&Arc::new(result)).value("rediscluster_view_age_seconds", &[])
 }
 
 #[test]

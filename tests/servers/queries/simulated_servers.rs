@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::common::simulated_servers::{Deviation, Fleet, RequestCounts, Shape};
+use common::simulated_servers::{Deviation, Fleet, RequestCounts, Shape};
 use rce_analysis::history::History;
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::address::{Address, Target};
@@ -20,7 +20,7 @@ fn poller(fleet: &Fleet, cluster: usize) -> Poller {
 fn poller_with_timeout(fleet: &Fleet, cluster: usize, timeout: Duration) -> Poller {
     let seed = fleet.address(cluster * CLUSTERS.nodes());
     let seeds = vec![Target::Tcp(Address::new(&seed.ip().to_string(), seed.port()))];
-    let cluster = Arc::new(Cluster { name: "fleet".into(), seeds, ..crate::common::node_client::cluster() });
+    let cluster = Arc::new(Cluster { name: "fleet".into(), seeds, ..common::node_client::cluster() });
     let poll = Poll {
         interval: Duration::from_secs(2),
         timeout,

@@ -2,9 +2,9 @@
 
 use std::path::Path;
 
-use crate::common::authority::Authority;
-use crate::common::fake_node::{FakeNode, Fault};
-use crate::common::node_client::{TestClient, cluster, kind};
+use common::authority::Authority;
+use common::fake_node::{FakeNode, Fault};
+use common::node_client::{TestClient, cluster, kind};
 use rce_cluster::model::address::{Address, Target};
 use rce_cluster::model::errors::QueryError;
 use rce_cluster::model::reply::Reply;

@@ -5,8 +5,8 @@ use std::process::Command;
 use rce_output::generators::{ACL_SERVERS, acl_line};
 use serde_json::{Value, json};
 
-use crate::common::exporter::Exporter;
-use crate::common::real_servers::{Cluster, available, cli_program, server};
+use common::exporter::Exporter;
+use common::real_servers::{Cluster, available, cli_program, server};
 
 /// `redis://USER:PASSWORD@HOST:PORT`
 fn seed_url(user: &str, password: &str, address: &str) -> String {

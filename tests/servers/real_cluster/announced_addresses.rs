@@ -2,9 +2,9 @@
 
 use std::net::TcpListener;
 
-use crate::common::exporter::{CLUSTER, Exporter};
-use crate::common::real_servers::{Cluster, available, await_that, free_port, has_loopback, server};
-use crate::common::tcp_relay::Relay;
+use common::exporter::{CLUSTER, Exporter};
+use common::real_servers::{Cluster, available, await_that, free_port, has_loopback, server};
+use common::tcp_relay::Relay;
 
 fn host_and_port(address: &str) -> (&str, u16) {
     let (host, port) = address.rsplit_once(':').expect("host:port");

@@ -6,12 +6,12 @@
 use std::path::Path;
 
 use crate::campaign::bus::BusRelays;
-use crate::common::browser::Browser;
-use crate::common::exporter::Exporter;
-use crate::common::real_servers::{Cluster, available, await_that, free_port, server};
-use crate::common::real_servers::{id, set};
-use crate::common::scenario::analyze;
-use crate::common::simulated_cluster;
+use common::browser::Browser;
+use common::exporter::Exporter;
+use common::real_servers::{Cluster, available, await_that, free_port, server};
+use common::real_servers::{id, set};
+use common::scenario::analyze;
+use common::simulated_cluster;
 use rce_cluster::model::address::Address;
 use rce_cluster::model::cluster_nodes::FailureFlag;
 use rce_output::status::{ClusterStatus, render_cluster_page, render_start_page};

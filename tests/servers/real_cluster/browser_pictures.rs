@@ -5,11 +5,11 @@
 
 use std::path::Path;
 
-use crate::common::browser::Browser;
-use crate::common::exporter::Exporter;
-use crate::common::real_servers::free_port;
-use crate::common::simulated_cluster::Cluster;
-use crate::common::working_cluster::{MB, add_lag, poll_until, simulate_work};
+use common::browser::Browser;
+use common::exporter::Exporter;
+use common::real_servers::free_port;
+use common::simulated_cluster::Cluster;
+use common::working_cluster::{MB, add_lag, poll_until, simulate_work};
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::cluster_nodes::FailureFlag;
 use rce_output::status::{ClusterStatus, render_cluster_page};

@@ -1,9 +1,9 @@
 //! Compares metrics with the output of `redis-cli`. Constant values must be equal, growing ones must be between two
 //! readings before and after the poll, fluctuating ones near them.
 
-use crate::common::exporter::{CLUSTER, Exporter};
-use crate::common::real_servers::{Cluster, available, server};
-use crate::common::samples::Samples;
+use common::exporter::{CLUSTER, Exporter};
+use common::real_servers::{Cluster, available, server};
+use common::samples::Samples;
 
 /// Metrics of the whole cluster, and their values in a healthy one of three primaries with one replica each.
 const HEALTHY: [(&str, f64); 24] = [
@@ -134,7 +134,7 @@ fn node_metrics_have_the_identity_of_each_node() {
         assert_eq!(label("role"), if at < 3 { "primary" } else { "replica" });
 
         let info = cluster.cli(node, &["INFO", "server"]);
-        let version = |field| crate::common::real_servers::field(&info, field);
+        let version = |field| common::real_servers::field(&info, field);
         let is_valkey = version("valkey_version").is_some();
         assert_eq!(
             label("version"),

@@ -2,9 +2,9 @@
 
 use std::path::Path;
 
-use crate::common::authority::Authority;
-use crate::common::exporter::{CLUSTER, Exporter};
-use crate::common::real_servers::{Cluster, available, server};
+use common::authority::Authority;
+use common::exporter::{CLUSTER, Exporter};
+use common::real_servers::{Cluster, available, server};
 
 /// The name in the certificate of every node.
 const NAME: &str = "redis.test";

@@ -4,9 +4,9 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use crate::common::exporter::Exporter;
-use crate::common::prometheus::Prometheus;
-use crate::common::real_servers::{Cluster, available, await_that, cli, server, set};
+use common::exporter::Exporter;
+use common::prometheus::Prometheus;
+use common::real_servers::{Cluster, available, await_that, cli, server, set};
 
 const PASSWORD: &str = "correct-horse";
 

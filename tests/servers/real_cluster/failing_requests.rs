@@ -3,9 +3,9 @@
 use std::thread::sleep;
 use std::time::Duration;
 
-use crate::common::application::Application;
-use crate::common::exporter::Exporter;
-use crate::common::real_servers::{Cluster, available, await_that, server};
+use common::application::Application;
+use common::exporter::Exporter;
+use common::real_servers::{Cluster, available, await_that, server};
 
 const LIBRARY: &str = "#!lua name=app\nredis.register_function('one', function() return 1 end)";
 

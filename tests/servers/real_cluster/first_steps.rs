@@ -7,7 +7,7 @@ use std::process::Command;
 use itertools::Itertools;
 use tempfile::tempdir;
 
-use crate::common::real_servers::{Cluster, available, cli_program, server};
+use common::real_servers::{Cluster, available, cli_program, server};
 
 /// Runs a script in a directory until a command fails. Returns its exit code, and all that it prints.
 fn run_script(directory: &Path, script: &str) -> (i32, String) {

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use crate::common::real_servers::{Cluster, available, await_that, server};
+use common::real_servers::{Cluster, available, await_that, server};
 
 #[test]
 fn cluster_boots_and_ends() {

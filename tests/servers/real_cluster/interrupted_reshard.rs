@@ -5,8 +5,8 @@ use std::process::{Command, Stdio};
 use serde_json::{Value, json};
 
 use super::denied_settings::run;
-use crate::common::exporter::{CLUSTER, Exporter};
-use crate::common::real_servers::{Cluster, available, await_that, end, id, server};
+use common::exporter::{CLUSTER, Exporter};
+use common::real_servers::{Cluster, available, await_that, end, id, server};
 
 const FIRING: &str = "rediscluster_check_firing";
 

@@ -2,8 +2,8 @@
 
 use serde_json::Value;
 
-use crate::common::exporter::{CLUSTER, Exporter};
-use crate::common::real_servers::{Cluster, available, await_that, server};
+use common::exporter::{CLUSTER, Exporter};
+use common::real_servers::{Cluster, available, await_that, server};
 
 /// Command and number of keys of each flush in the events, newest first.
 fn list_flushes(exporter: &Exporter) -> Vec<String> {

@@ -4,7 +4,7 @@ use rce_output::generators::{ACL_SERVERS, acl_line};
 use serde_json::Value as Json;
 
 use super::denied_settings::check;
-use crate::common::real_servers::{Cluster, Standalone, available, cli, server};
+use common::real_servers::{Cluster, Standalone, available, cli, server};
 
 /// SHA-256 of `pw`, the password that `check` uses.
 const HASH: &str = "30c952fab122c3f9759f02a6d95c3758b246b4fee239957b2d4fee46e26170c4";

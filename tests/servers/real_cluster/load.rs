@@ -6,9 +6,9 @@ use std::net::TcpStream;
 
 use serde_json::Value as Json;
 
-use crate::common::application::Application;
-use crate::common::exporter::Exporter;
-use crate::common::real_servers::{Cluster, available, await_that, server};
+use common::application::Application;
+use common::exporter::Exporter;
+use common::real_servers::{Cluster, available, await_that, server};
 
 /// A script that runs for so many microseconds. Its tag `b` is on the first primary.
 const BUSY_SCRIPT: &str = "local function now() local t = redis.call('TIME') return t[1] * 1e6 + t[2] end \

@@ -11,8 +11,8 @@ use std::time::{Duration, Instant};
 use tokio::net::{TcpListener, TcpSocket};
 use tokio::runtime::Runtime;
 
-use crate::common::exporter::Exporter;
-use crate::common::real_servers::{Cluster, available, await_that, has_namespaces, server};
+use common::exporter::Exporter;
+use common::real_servers::{Cluster, available, await_that, has_namespaces, server};
 
 const STALLS: &str = "rediscluster_node_stalls_total";
 const IN_NAMESPACE: &str = "RCE_IN_NAMESPACE";

@@ -2,10 +2,10 @@
 
 use std::net::TcpListener;
 
-use crate::common::exporter::Exporter;
-use crate::common::real_servers::{Cluster, available, await_that, id, server};
-use crate::common::samples::Samples;
-use crate::common::tcp_relay::Relay;
+use common::exporter::Exporter;
+use common::real_servers::{Cluster, available, await_that, id, server};
+use common::samples::Samples;
+use common::tcp_relay::Relay;
 
 fn configuration(clusters: &[(&str, &[&str])]) -> String {
     // Connections to seeds are only closed between slow polls.

@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use serde_json::Value as Json;
 
-use crate::common::authority::Authority;
-use crate::common::exporter::{CLUSTER, Exporter};
-use crate::common::real_servers::{Cluster, HANGS, available, await_that, free_port, server, set, skip};
+use common::authority::Authority;
+use common::exporter::{CLUSTER, Exporter};
+use common::real_servers::{Cluster, HANGS, available, await_that, free_port, server, set, skip};
 
 fn write_config(seeds: &[String], keys: &str) -> String {
     format!("poll: {{slow_interval: 3s}}\nclusters: [{{name: {CLUSTER}, seeds: {seeds:?}, {keys}}}]")

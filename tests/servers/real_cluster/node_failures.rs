@@ -1,7 +1,7 @@
 //! Nodes that die, hang and return: only they are affected, and nothing remains once they are healthy again.
 
-use crate::common::exporter::Exporter;
-use crate::common::real_servers::{Cluster, available, server};
+use common::exporter::Exporter;
+use common::real_servers::{Cluster, available, server};
 
 const NODE_METRICS: [&str; 3] = [
     "rediscluster_node_memory_used_bytes",

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::denied_settings::{check, create_user, run, seed};
-use crate::common::real_servers::{Cluster, available, server, set};
+use common::real_servers::{Cluster, available, server, set};
 
 fn list_situations(report: &Value) -> Vec<&str> {
     let findings = report["findings"].as_array().unwrap().iter();

@@ -5,8 +5,8 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use crate::common::exporter::Exporter;
-use crate::common::real_servers::{Cluster, available, await_that, server};
+use common::exporter::Exporter;
+use common::real_servers::{Cluster, available, await_that, server};
 
 /// Runs the command in its arguments with a limit that is enough for some dozens of connections.
 const LIMITED: [&str; 4] = ["sh", "-c", "ulimit -n 64; exec \"$@\"", "sh"];

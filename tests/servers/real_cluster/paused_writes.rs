@@ -6,8 +6,8 @@ use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::time::Duration;
 
 use super::denied_settings::{check, create_user, seed};
-use crate::common::exporter::Exporter;
-use crate::common::real_servers::{Cluster, available, await_that, field, server};
+use common::exporter::Exporter;
+use common::real_servers::{Cluster, available, await_that, field, server};
 
 /// Sends commands, and does not wait for their replies.
 fn send(node: &str, commands: &str) -> TcpStream {

@@ -3,8 +3,8 @@
 use std::thread::sleep;
 use std::time::Duration;
 
-use crate::common::exporter::Exporter;
-use crate::common::real_servers::{Cluster, available, await_that, field, server};
+use common::exporter::Exporter;
+use common::real_servers::{Cluster, available, await_that, field, server};
 
 const STALLS: &str = "rediscluster_node_stalls_total";
 /// An interval and a timeout with which only the first poll happens.

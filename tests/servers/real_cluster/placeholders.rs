@@ -5,9 +5,9 @@ use std::process::Command;
 use rce_diagnosis::checks::{CHECKS, guard_user_placeholder};
 use tempfile::tempdir;
 
-use crate::common::authority::Authority;
-use crate::common::real_servers::{Cluster, available, cli_program, server};
-use crate::common::scenario::step_rules::FILLED_IN_BY_READER;
+use common::authority::Authority;
+use common::real_servers::{Cluster, available, cli_program, server};
+use common::scenario::step_rules::FILLED_IN_BY_READER;
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_redis-cluster-exporter");
 

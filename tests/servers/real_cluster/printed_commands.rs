@@ -3,8 +3,8 @@
 use std::path::Path;
 use std::process::Command;
 
-use crate::common::authority::Authority;
-use crate::common::real_servers::{Cluster, available, await_that, cli_program, has_loopback, id, server};
+use common::authority::Authority;
+use common::real_servers::{Cluster, available, await_that, cli_program, has_loopback, id, server};
 
 /// A cluster, and the options with which the exporter and redis-cli reach it.
 struct Setup {

@@ -4,9 +4,9 @@ use std::io::{BufRead, BufReader, Write};
 use std::net::TcpListener;
 use std::process::{Command, Stdio};
 
-use crate::common::exporter::Exporter;
-use crate::common::prometheus::{Prometheus, get};
-use crate::common::real_servers::{Cluster, available, await_that, free_port, server};
+use common::exporter::Exporter;
+use common::prometheus::{Prometheus, get};
+use common::real_servers::{Cluster, available, await_that, free_port, server};
 
 /// Forwards every request to `target` as one for text format 0.0.4, because Prometheus always prefers OpenMetrics.
 fn start_text_proxy(target: String) -> String {

@@ -1,8 +1,8 @@
 //! Changes while the exporter runs: configuration and password.
 
-use crate::common::exporter::{CLUSTER, Exporter};
-use crate::common::real_servers::{Cluster, Shape, available, server};
-use crate::common::samples::Samples;
+use common::exporter::{CLUSTER, Exporter};
+use common::real_servers::{Cluster, Shape, available, server};
+use common::samples::Samples;
 
 /// The configuration of clusters with these names and seeds.
 fn yaml(clusters: &[(&str, &str)]) -> String {
@@ -131,7 +131,7 @@ fn changed_password_is_used_for_new_connections() {
     cluster.all(&["CONFIG", "SET", "requirepass", "new-secret"]);
     std::fs::write(&file, "new-secret\n").expect("written");
     for node in cluster.nodes() {
-        let killed = crate::common::real_servers::cli(
+        let killed = common::real_servers::cli(
             node,
             Some("new-secret"),
             &["CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes"],

@@ -5,8 +5,8 @@ use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use crate::common::exporter::Exporter;
-use crate::common::real_servers::{Cluster, available, await_that, field, server};
+use common::exporter::Exporter;
+use common::real_servers::{Cluster, available, await_that, field, server};
 
 const MB: f64 = 1e6;
 

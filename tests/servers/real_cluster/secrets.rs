@@ -10,10 +10,10 @@ use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use rce_polling::config::{self, Sources, web_config};
 
-use crate::common::authority::Authority;
-use crate::common::exporter::{CLUSTER, Exporter, Response};
-use crate::common::real_servers::{Cluster, available, await_that, server};
-use crate::common::samples::Samples;
+use common::authority::Authority;
+use common::exporter::{CLUSTER, Exporter, Response};
+use common::real_servers::{Cluster, available, await_that, server};
+use common::samples::Samples;
 
 /// The name in the certificate of every node.
 const NAME: &str = "redis.test";

@@ -1,7 +1,7 @@
 //! Seeds: one is enough, dead ones do no harm, and IPv6 addresses and Unix sockets work.
 
-use crate::common::exporter::Exporter;
-use crate::common::real_servers::{
+use common::exporter::Exporter;
+use common::real_servers::{
     Cluster, Standalone, available, await_that, field, free_port, has_loopback, server,
 };
 

@@ -2,9 +2,9 @@
 
 use serde_json::Value;
 
-use crate::common::application::Application;
-use crate::common::exporter::{CLUSTER, Exporter};
-use crate::common::real_servers::{Cluster, available, await_that, server, set};
+use common::application::Application;
+use common::exporter::{CLUSTER, Exporter};
+use common::real_servers::{Cluster, available, await_that, server, set};
 
 fn read_shard(exporter: &Exporter) -> Value {
     let response = exporter.get(&format!("/api/v1/clusters/{CLUSTER}/load"), "").unwrap();

@@ -2,8 +2,8 @@
 
 use std::io::{Read, Write};
 
-use crate::common::exporter::Exporter;
-use crate::common::real_servers::{Cluster, available, await_that, server};
+use common::exporter::Exporter;
+use common::real_servers::{Cluster, available, await_that, server};
 
 const SLOW: &str = "rediscluster_node_slow_commands_total";
 

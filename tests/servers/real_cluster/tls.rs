@@ -1,8 +1,8 @@
 //! Clusters with TLS.
 
-use crate::common::authority::Authority;
-use crate::common::exporter::{CLUSTER, Exporter};
-use crate::common::real_servers::{Cluster, Shape, available, server};
+use common::authority::Authority;
+use common::exporter::{CLUSTER, Exporter};
+use common::real_servers::{Cluster, Shape, available, server};
 
 /// The name in the certificate of every node. Nodes announce IP addresses, so clients must configure this name.
 const NAME: &str = "redis.test";

@@ -3,9 +3,9 @@
 use std::path::Path;
 use std::process::Command;
 
-use crate::common::authority::Authority;
-use crate::common::exporter::Exporter;
-use crate::common::real_servers::{Cluster, Shape, available, server};
+use common::authority::Authority;
+use common::exporter::Exporter;
+use common::real_servers::{Cluster, Shape, available, server};
 
 /// Runs `check` with this file and these variables. Returns the exit code, and all that it printed.
 fn check(yaml: &str, variables: &[(&str, &Path)]) -> (i32, String) {
@@ -151,6 +151,6 @@ struct Server(std::process::Child);
 
 impl Drop for Server {
     fn drop(&mut self) {
-        crate::common::real_servers::end(&mut self.0);
+        common::real_servers::end(&mut self.0);
     }
 }

@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::process::Command;
 
-use crate::common::real_servers::{Cluster, available, server};
+use common::real_servers::{Cluster, available, server};
 
 /// Returns the output of a script, in which `$0` is the exporter.
 fn run_in(directory: &Path, script: &str) -> String {

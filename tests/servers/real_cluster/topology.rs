@@ -3,8 +3,8 @@
 use std::io::{BufRead, BufReader};
 use std::process::{Command, Stdio};
 
-use crate::common::exporter::Exporter;
-use crate::common::real_servers::{Cluster, available, await_that, server};
+use common::exporter::Exporter;
+use common::real_servers::{Cluster, available, await_that, server};
 
 fn id(cluster: &Cluster, node: &str) -> String {
     cluster.cli(node, &["CLUSTER", "MYID"])

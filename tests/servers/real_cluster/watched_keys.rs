@@ -10,9 +10,9 @@ mod topology;
 use serde_json::{Value, json};
 
 use super::denied_settings::run;
-use crate::common::exporter::{CLUSTER, Exporter};
-use crate::common::real_servers::Cluster;
-use crate::common::samples::Samples;
+use common::exporter::{CLUSTER, Exporter};
+use common::real_servers::Cluster;
+use common::samples::Samples;
 
 const LENGTH: &str = "rediscluster_key_length";
 const PENDING: &str = "rediscluster_stream_group_pending_entries";

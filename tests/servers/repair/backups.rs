@@ -1,8 +1,8 @@
 //! Scripts that save to the same name each night, and that restore all shards into a new cluster.
 
 use super::harness::{Client, Fault, Operator, await_info, boot, count_keys, write_keys};
-use crate::common::real_servers::{Cluster, await_that, set};
-use crate::common::released::unpack_release;
+use common::real_servers::{Cluster, await_that, set};
+use common::released::unpack_release;
 
 #[test]
 fn files_of_all_shards_go_into_a_rebuilt_cluster() {

@@ -10,8 +10,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use tempfile::TempDir;
 
 use super::harness::{Operator, all_settings, await_info, await_replica, is_long_run};
-use crate::common::real_servers::{Cluster, field};
 use application::{Application, write_live_keys};
+use common::real_servers::{Cluster, field};
 use hardships::{Hardship, write_slow_server};
 use repairs::Repair;
 

@@ -3,7 +3,7 @@
 use std::fs;
 
 use super::harness::{Operator, boot, count_keys, has_databases, write_keys};
-use crate::common::real_servers::{Cluster, Standalone};
+use common::real_servers::{Cluster, Standalone};
 
 #[test]
 fn flushed_keys_of_all_databases_come_back() {

@@ -7,7 +7,7 @@ use super::harness::{
     Client, Fault, Operator, Running, await_info, boot, count_keys, cut_link, setting, write_keys,
 };
 use super::membership::fall_back_to_sync;
-use crate::common::real_servers::{Cluster, await_that, field, id, set, signal};
+use common::real_servers::{Cluster, await_that, field, id, set, signal};
 
 /// The slot of the tag `b`, which the first of three primaries owns.
 const SLOT: &str = "3300";

@@ -1,7 +1,7 @@
 //! One call with `--each` works on several nodes.
 
 use super::harness::{Fault, Operator, boot, count_keys, setting, write_keys};
-use crate::common::real_servers::{Cluster, await_that};
+use common::real_servers::{Cluster, await_that};
 
 const DELAY: &str = "repl-diskless-sync-delay";
 

@@ -9,8 +9,8 @@ use redis::Value;
 use super::harness::{
     Client, Operator, boot, count_keys, has_databases, limit_memory, list_errors, write_keys,
 };
-use crate::common::real_servers::{Cluster, Standalone, cli, cli_program};
-use crate::common::released::{list_releases, unpack_release};
+use common::real_servers::{Cluster, Standalone, cli, cli_program};
+use common::released::{list_releases, unpack_release};
 
 const RELEASED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/keys-1.resp");
 

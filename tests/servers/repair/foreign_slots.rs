@@ -4,7 +4,7 @@ use super::harness::{
     Client, Operator, all_settings, await_info, boot, count_keys, cut_link, has_databases, list_owners,
     list_way_forward, setting, unassign, write_keys,
 };
-use crate::common::real_servers::{Cluster, Standalone, await_that, cli, id, set};
+use common::real_servers::{Cluster, Standalone, await_that, cli, id, set};
 
 /// The slots of the tags `b` and `f`, and a tag whose slot stays. All belong to the first of three primaries.
 const SLOT_OF_B: &str = "3300";

@@ -6,7 +6,7 @@ use tempfile::TempDir;
 use super::bystanders::hardships::{slow_down_disk, write_slow_server};
 use super::harness::{Client, Operator, await_info, block_file, boot, count_keys};
 use super::orphans::boot_with_orphans;
-use crate::common::real_servers::{Cluster, await_that, id, server};
+use common::real_servers::{Cluster, await_that, id, server};
 
 /// The files that a node cannot write while its disk is broken.
 const FILES: [&str; 2] = ["dump.rdb", "nodes.conf"];

@@ -7,7 +7,7 @@ use std::process::Command;
 use super::harness::{
     Client, Operator, Running, await_info, boot, count_keys, cut_link, limit_memory, setting, write_keys,
 };
-use crate::common::real_servers::{Cluster, await_that, id, set, signal};
+use common::real_servers::{Cluster, await_that, id, set, signal};
 
 const DELAY: &str = "repl-diskless-sync-delay";
 

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use tempfile::TempDir;
 
-use crate::common::real_servers::{Cluster, Shape, await_that, end, field, server, set, signal};
+use common::real_servers::{Cluster, Shape, await_that, end, field, server, set, signal};
 
 /// Boots a cluster that fails over quickly.
 pub(super) fn boot(shape: Shape) -> Cluster {

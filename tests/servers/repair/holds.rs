@@ -1,8 +1,8 @@
 //! `hold` and `release`.
 
 use super::harness::{Fault, Operator, all_settings, boot, setting};
-use crate::common::exporter::{CLUSTER, Exporter};
-use crate::common::real_servers::{Cluster, Standalone, await_that, cli, id, set};
+use common::exporter::{CLUSTER, Exporter};
+use common::real_servers::{Cluster, Standalone, await_that, cli, id, set};
 
 const DELAY: &str = "repl-diskless-sync-delay";
 

@@ -1,7 +1,7 @@
 //! Keys that block a server for seconds while they are read or written.
 
 use super::harness::{Client, Operator, boot, count_keys, list_way_forward, setting};
-use crate::common::real_servers::{Cluster, Standalone, cli};
+use common::real_servers::{Cluster, Standalone, cli};
 
 /// Writes the small key `{b}small`, and the hash `{b}large` with about 30 MB in its `DUMP` and 80 MB of memory.
 fn write_huge_key(node: &str) {

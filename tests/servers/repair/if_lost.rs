@@ -1,8 +1,8 @@
 //! `restore --if-lost` restores only after a proven loss, and states the proof or its lack.
 
 use super::harness::{Client, Fault, Operator, await_info, boot, count_keys, cut_link, write_keys};
-use crate::common::real_servers::{Cluster, Standalone, await_that};
-use crate::common::released::unpack_release;
+use common::real_servers::{Cluster, Standalone, await_that};
+use common::released::unpack_release;
 
 const NOTHING_LOST: &str = "Restore only to undo deletes or evictions.";
 

@@ -3,7 +3,7 @@
 use std::fs;
 
 use super::harness::{Client, Fault, Operator, await_info, boot, count_keys, cut_link, setting, write_keys};
-use crate::common::real_servers::{Cluster, await_that, set};
+use common::real_servers::{Cluster, await_that, set};
 
 /// A shard with 100 keys, and a person who follows the steps for its replica.
 struct Shard {

@@ -5,8 +5,8 @@ use std::io::Write;
 use std::process::{Command, Stdio};
 
 use super::harness::{Client, Operator, Running, boot, count_keys, setting, write_keys};
-use crate::common::authority::Authority;
-use crate::common::real_servers::{Cluster, Standalone, cli, id};
+use common::authority::Authority;
+use common::real_servers::{Cluster, Standalone, cli, id};
 
 const PASSWORD: &str = "test-only";
 

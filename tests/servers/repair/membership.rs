@@ -1,7 +1,7 @@
 //! `forget`, `meet`, `resync`, `set` and `copy-functions`, and the refusal on a managed service.
 
 use super::harness::{Client, Fault, Operator, await_info, boot, count_keys, setting, write_keys};
-use crate::common::real_servers::{Cluster, await_that, id};
+use common::real_servers::{Cluster, await_that, id};
 
 #[test]
 fn dead_replica_is_forgotten_on_all_nodes_at_once() {

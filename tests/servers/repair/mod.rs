@@ -4,7 +4,7 @@
 /// Ends a test with a message if no server is installed. In CI, the test fails instead.
 macro_rules! skip_without_server {
     () => {
-        if !crate::common::real_servers::available(&crate::common::real_servers::server()) {
+        if !common::real_servers::available(&common::real_servers::server()) {
             return;
         }
     };

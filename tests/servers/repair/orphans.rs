@@ -1,7 +1,7 @@
 //! Keys in slots that their node does not own: `save` and `move-orphans`.
 
 use super::harness::{Client, Fault, Operator, boot, count_keys, write_keys};
-use crate::common::real_servers::{Cluster, await_that, id};
+use common::real_servers::{Cluster, await_that, id};
 
 /// Leaves 50 keys on the first primary in a slot of the second, which has 10 of them, too.
 pub(super) fn boot_with_orphans() -> Cluster {

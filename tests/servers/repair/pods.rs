@@ -5,7 +5,7 @@ use std::io::Write;
 use std::process::Command;
 
 use super::harness::{Operator, Running, boot, count_keys, write_keys};
-use crate::common::real_servers::{Cluster, available};
+use common::real_servers::{Cluster, available};
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_redis-cluster-exporter");
 const PASSWORD: &str = "test-only";

@@ -10,9 +10,9 @@ use tempfile::TempDir;
 
 use super::harness::{Running, all_settings, await_info, count_keys, write_keys};
 use crate::campaign::bus::BusRelays;
-use crate::common::exporter::{CLUSTER, Exporter};
-use crate::common::html_page::Page;
-use crate::common::real_servers::{Cluster, await_that, cli_program, field, set};
+use common::exporter::{CLUSTER, Exporter};
+use common::html_page::Page;
+use common::real_servers::{Cluster, await_that, cli_program, field, set};
 
 /// The hash tags of the three shards.
 const TAGS: [&str; 3] = ["b", "c", "a"];

@@ -3,7 +3,7 @@
 use super::harness::{
     Broken, Client, Fault, Operator, all_settings, await_info, boot, count_keys, setting, write_keys,
 };
-use crate::common::real_servers::{Cluster, Shape, await_that, field, id, set, signal};
+use common::real_servers::{Cluster, Shape, await_that, field, id, set, signal};
 
 const DELAY: &str = "repl-diskless-sync-delay";
 

@@ -12,7 +12,7 @@ use super::harness::{
     limit_memory, list_owners, unassign, write_keys,
 };
 use super::orphans::write_orphans;
-use crate::common::real_servers::{Cluster, await_that, field, id, set};
+use common::real_servers::{Cluster, await_that, field, id, set};
 
 /// The reads that meet every hard node in CI. NODE is the hard node, REPLICA its replica, and PEER another primary.
 const READS_OF_KEYS: [&str; 4] = [

@@ -4,7 +4,7 @@ use super::harness::{
     Broken, Fault, Operator, Running, all_settings, await_info, boot, count_keys, cut_link, setting,
     write_keys,
 };
-use crate::common::real_servers::{Cluster, await_that, set};
+use common::real_servers::{Cluster, await_that, set};
 
 const DELAY: &str = "repl-diskless-sync-delay";
 

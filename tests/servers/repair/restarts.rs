@@ -5,7 +5,7 @@ use std::process::{Command, Output};
 use serde_json::Value;
 
 use super::harness::{Operator, boot};
-use crate::common::real_servers::{Cluster, await_that, field, id, set};
+use common::real_servers::{Cluster, await_that, field, id, set};
 
 fn run_exporter(arguments: &str) -> Output {
     let mut command = Command::new(env!("CARGO_BIN_EXE_redis-cluster-exporter"));

@@ -3,7 +3,7 @@
 use super::harness::{
     Client, Fault, Operator, await_info, boot, count_keys, list_errors, setting, write_keys,
 };
-use crate::common::real_servers::{Cluster, Standalone, await_that, id, set};
+use common::real_servers::{Cluster, Standalone, await_that, id, set};
 
 /// A standalone server with the keys `{b}1` and so on, which belong to the first primary.
 fn start_source(keys: usize) -> Standalone {

@@ -11,7 +11,7 @@ use super::harness::{
     Client, Fault, Operator, all_settings, await_info, boot, count_keys, limit_memory, list_way_forward,
     setting, write_keys,
 };
-use crate::common::real_servers::{Cluster, Standalone, await_that, cli, set, signal};
+use common::real_servers::{Cluster, Standalone, await_that, cli, set, signal};
 
 /// Starts a save to standard output, and returns when it has begun to write. The save blocks until more is read.
 fn start_blocked_save(operator: &Operator, node: &str) -> Child {

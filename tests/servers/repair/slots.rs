@@ -1,8 +1,8 @@
 //! `assign` and `close-slots`.
 
 use super::harness::{Fault, Operator, all_settings, boot, count_keys, setting, write_keys};
-use crate::common::authority::Authority;
-use crate::common::real_servers::{Cluster, await_that, id, set};
+use common::authority::Authority;
+use common::real_servers::{Cluster, await_that, id, set};
 
 /// The slot of the tag `b`, which the first of three primaries owns.
 const SLOT: &str = "3300";

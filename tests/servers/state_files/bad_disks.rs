@@ -8,11 +8,9 @@ use rustix::process::{Pid, Resource, Rlimit, getrlimit, prlimit};
 
 use super::bad_files::NEWER;
 use super::{assert_complete, assert_monitors, simulate_cluster};
-use crate::common::exporter::Exporter;
-use crate::common::real_servers::{available, end, has_namespaces};
-use crate::common::state_directory::{
-    FAILED_SAVES, SAVES, StateDirectory, await_count, count_messages, stop,
-};
+use common::exporter::Exporter;
+use common::real_servers::{available, end, has_namespaces};
+use common::state_directory::{FAILED_SAVES, SAVES, StateDirectory, await_count, count_messages, stop};
 
 /// Starts an exporter in a mount namespace of its own, after a script that gets the directory as `$0`. File permissions would
 /// not stop root.

@@ -4,11 +4,9 @@ use std::fs::{self, File};
 use std::path::Path;
 
 use super::{assert_complete, assert_monitors, simulate_cluster};
-use crate::common::exporter::Exporter;
-use crate::common::state_directory::{
-    FAILED_SAVES, SAVES, StateDirectory, await_count, count_messages, stop,
-};
-use crate::common::tools::run;
+use common::exporter::Exporter;
+use common::state_directory::{FAILED_SAVES, SAVES, StateDirectory, await_count, count_messages, stop};
+use common::tools::run;
 
 pub(super) const NEWER: &str = r#"{"version":4000,"unknown":[]}"#;
 

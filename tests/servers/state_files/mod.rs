@@ -13,8 +13,8 @@ use std::path::Path;
 use rce_analysis::history::SavedState;
 use rce_cluster::model::time::WallClock;
 
-use crate::common::exporter::Exporter;
-use crate::common::simulated_servers::{Fleet, Shape};
+use common::exporter::Exporter;
+use common::simulated_servers::{Fleet, Shape};
 
 /// Starts a simulated cluster of three nodes, and returns it with its seed.
 fn simulate_cluster() -> (Fleet, String) {

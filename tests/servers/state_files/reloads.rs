@@ -3,10 +3,10 @@
 use std::fs::{self, File};
 
 use super::{assert_complete, simulate_cluster};
-use crate::common::exporter::Exporter;
-use crate::common::real_servers::await_that;
-use crate::common::simulated_servers::{Deviation, Fleet, Shape};
-use crate::common::state_directory::{SAVES, StateDirectory, await_count, count_messages, read_events, stop};
+use common::exporter::Exporter;
+use common::real_servers::await_that;
+use common::simulated_servers::{Deviation, Fleet, Shape};
+use common::state_directory::{SAVES, StateDirectory, await_count, count_messages, read_events, stop};
 
 pub(super) fn config(path: &str, clusters: &[(&str, String)]) -> String {
     let entries = clusters.iter().map(|(name, seed)| format!("- {{name: '{name}', seeds: ['{seed}']}}\n"));

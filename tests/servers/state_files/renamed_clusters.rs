@@ -4,10 +4,10 @@ use std::fs;
 
 use super::reloads::{cause_outage, config, knows_outage};
 use super::simulate_cluster;
-use crate::common::exporter::Exporter;
-use crate::common::real_servers::await_that;
-use crate::common::simulated_servers::{Fleet, Shape};
-use crate::common::state_directory::{SAVES, StateDirectory, await_count, count_messages, stop};
+use common::exporter::Exporter;
+use common::real_servers::await_that;
+use common::simulated_servers::{Fleet, Shape};
+use common::state_directory::{SAVES, StateDirectory, await_count, count_messages, stop};
 
 /// Starts an exporter, and waits until it has saved each of its clusters.
 fn start(directory: &StateDirectory, clusters: &[(&str, String)]) -> Exporter {

@@ -9,10 +9,10 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::common::exporter::{CLUSTER, Exporter};
-use crate::common::real_servers::{Cluster, available, await_that, id, server};
-use crate::common::samples::Samples;
-use crate::common::state_directory::{
+use common::exporter::{CLUSTER, Exporter};
+use common::real_servers::{Cluster, available, await_that, id, server};
+use common::samples::Samples;
+use common::state_directory::{
     KEY, SAVES, StateDirectory, await_count, count_messages, is_data_lost, lose_keys, read_events, stop,
     write_keys,
 };

@@ -8,8 +8,8 @@ use std::process::Command;
 use rce_polling::config::{Sources, load};
 
 use super::{assert_complete, simulate_cluster};
-use crate::common::exporter::Exporter;
-use crate::common::state_directory::{FAILED_SAVES, SAVES, StateDirectory, stop};
+use common::exporter::Exporter;
+use common::state_directory::{FAILED_SAVES, SAVES, StateDirectory, stop};
 
 const VARIABLE: &str = "REDIS_CLUSTER_EXPORTER_STORAGE__PATH";
 const SYSTEMD: (&str, &str) = ("STATE_DIRECTORY", "/first:/second");

@@ -4,8 +4,8 @@ use rce_cluster::commands::Replies;
 use rce_cluster::model::address::{Address, Target};
 use rce_cluster::model::errors::QueryError;
 
-use crate::common::scenario::{Analyzer, CheckedPoll, analyze, commands};
-use crate::common::simulated_cluster::{Cluster, START, Server};
+use common::scenario::{Analyzer, CheckedPoll, analyze, commands};
+use common::simulated_cluster::{Cluster, START, Server};
 
 const CHECK: &str = "address_lost";
 const PRIMARIES: [&str; 3] = ["m1", "m2", "m3"];

@@ -7,9 +7,9 @@ use rce_output::status::check_report::TextOptions;
 use rce_output::status::{ClusterStatus, render_cluster_page};
 
 use crate::checks::timeline::{Timeline, failed};
-use crate::common::analyzed_replies::samples;
-use crate::common::scenario::{CheckedPoll, steps};
-use crate::common::simulated_cluster::Cluster;
+use common::analyzed_replies::samples;
+use common::scenario::{CheckedPoll, steps};
+use common::simulated_cluster::Cluster;
 
 const POD: &str = "redis-3.redis.shop.svc.cluster.local";
 

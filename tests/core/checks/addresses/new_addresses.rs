@@ -3,8 +3,8 @@
 use rce_cluster::model::address::Address;
 use rce_cluster::model::cluster_nodes::FailureFlag;
 
-use crate::common::scenario::{analyze, commands, evidence};
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::{analyze, commands, evidence};
+use common::simulated_cluster::Cluster;
 
 /// All nodes have new addresses, and only know their own.
 fn moved(cluster: &Cluster) -> Cluster {

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::common::scenario::{Analyzer, evidence};
-use crate::common::simulated_cluster::{Cluster, START};
+use common::scenario::{Analyzer, evidence};
+use common::simulated_cluster::{Cluster, START};
 use rce_analysis::history::History;
 use rce_analysis::poll_result::{self, AnalysisSettings, PollResult};
 use rce_cluster::commands::Replies;

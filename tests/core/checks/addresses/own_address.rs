@@ -4,8 +4,8 @@ use rce_analysis::maintenance::ok_to_stop::StopSimulation;
 use rce_cluster::model::address::Address;
 
 use crate::checks::polls::{healthy, on_all, poll_all, poll_once};
-use crate::common::scenario::evidence;
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::evidence;
+use common::simulated_cluster::Cluster;
 
 const CODE: &str = "address_lost";
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::checks::polls::{PollSequence, healthy, poll_all};
-use crate::common::simulated_cluster::{Cluster, Link, START};
+use common::simulated_cluster::{Cluster, Link, START};
 
 /// The first primary has given so many full syncs.
 fn with_syncs(count: u64) -> Cluster {

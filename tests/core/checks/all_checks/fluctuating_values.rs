@@ -5,8 +5,8 @@ use rce_cluster::model::finding::Severity;
 use crate::checks::noise::Noise;
 use crate::checks::polls::healthy;
 use crate::checks::timeline::Timeline;
-use crate::common::scenario::{CheckedPoll, analyze_second};
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::{CheckedPoll, analyze_second};
+use common::simulated_cluster::Cluster;
 
 /// Brings a value of a healthy cluster above its limit.
 type Peak = fn(Cluster) -> Cluster;

@@ -2,7 +2,7 @@
 
 use crate::checks::check_groups::{NODE_CHECKS, SETUP_CHECKS};
 use crate::checks::polls::{healthy, poll_once, poll_twice};
-use crate::common::simulated_cluster::{Cluster, Server};
+use common::simulated_cluster::{Cluster, Server};
 
 #[test]
 fn nothing_fires_on_a_healthy_cluster() {

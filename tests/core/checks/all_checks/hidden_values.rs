@@ -1,7 +1,7 @@
 //! Servers that hide values in their replies.
 
 use crate::checks::polls::{healthy, info_on_all};
-use crate::common::scenario::analyze;
+use common::scenario::analyze;
 
 #[test]
 fn hidden_values_are_no_failures() {

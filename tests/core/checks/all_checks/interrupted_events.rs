@@ -3,8 +3,8 @@
 
 use std::time::Duration;
 
-use crate::common::scenario::{self, Analyzer, CheckedPoll, evidence};
-use crate::common::simulated_cluster::{Cluster, Link};
+use common::scenario::{self, Analyzer, CheckedPoll, evidence};
+use common::simulated_cluster::{Cluster, Link};
 use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_nodes::FailureFlag;
 use rce_cluster::model::cluster_view::SeedAddress;

@@ -4,9 +4,9 @@ use rce_cluster::model::cluster_nodes::FailureFlag;
 
 use crate::checks::check_groups::{TOPOLOGY_CHECKS, assert_fires_only, assert_firing};
 use crate::checks::polls::{healthy, label, later};
-use crate::common::captures;
-use crate::common::scenario::{Analyzer, analyze, analyze_second, commands, evidence};
-use crate::common::simulated_cluster::Cluster;
+use common::captures;
+use common::scenario::{Analyzer, analyze, analyze_second, commands, evidence};
+use common::simulated_cluster::Cluster;
 
 #[test]
 fn healthy_cluster_has_no_finding_and_no_unknown_check() {

@@ -1,9 +1,9 @@
 //! Texts use the singular where a count is 1. All scenarios and pages are also searched for a plural after that number.
 
-use crate::common::html_page::Page;
-use crate::common::plurals::has_plural_after_one;
-use crate::common::scenario::{CheckedPoll, analyze, analyze_second};
-use crate::common::simulated_cluster::Cluster;
+use common::html_page::Page;
+use common::plurals::has_plural_after_one;
+use common::scenario::{CheckedPoll, analyze, analyze_second};
+use common::simulated_cluster::Cluster;
 use rce_analysis::maintenance::restart_plan::plan_restart;
 use rce_output::status::{ClusterStatus, render_cluster_page, render_start_page, restart_plan};
 

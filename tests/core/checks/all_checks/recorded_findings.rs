@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::common::captures::{self, State};
-use crate::common::scenario::{Analyzer, CheckedPoll};
+use common::captures::{self, State};
+use common::scenario::{Analyzer, CheckedPoll};
 
 /// The checks that fire in the second poll of each recorded state; in states without an entry none does. A code with a
 /// question mark fires in some versions only. Settings differ where one was changed by hand, in this state or in an

@@ -1,7 +1,7 @@
 //! A remembered fact counts only with its age, and time that was not observed proves nothing.
 
 use crate::checks::timeline::{Timeline, restarted, with_keys};
-use crate::common::simulated_cluster::Cluster;
+use common::simulated_cluster::Cluster;
 
 fn refusing(errors: u64) -> Cluster {
     Cluster::healthy(3, 1).info("m1", "errorstat_NOREPLICAS", &format!("count={errors}"))

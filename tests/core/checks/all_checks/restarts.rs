@@ -10,9 +10,9 @@ use serde_json::Value as Json;
 
 use crate::checks::polls::healthy;
 use crate::checks::timeline::{Timeline, failed, restarted, with_keys};
-use crate::common::scenario::shifted_polls::poll_at_every_offset;
-use crate::common::scenario::{CheckedPoll, evidence};
-use crate::common::simulated_cluster::{Cluster, Link};
+use common::scenario::shifted_polls::poll_at_every_offset;
+use common::scenario::{CheckedPoll, evidence};
+use common::simulated_cluster::{Cluster, Link};
 
 const M1: &str = "10.0.0.1:6379";
 

@@ -11,8 +11,8 @@ use rce_cluster::model::event_log::Event;
 use rce_cluster::model::time::WallClock;
 
 use crate::checks::timeline::{Timeline, failed, restarted, with_keys};
-use crate::common::scenario::CheckedPoll;
-use crate::common::simulated_cluster::{Cluster, START};
+use common::scenario::CheckedPoll;
+use common::simulated_cluster::{Cluster, START};
 
 const LOST: &str = "data_lost";
 const HOUR: u64 = 3600;

@@ -4,8 +4,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::common::scenario::{Analyzer, CheckedPoll, evidence};
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::{Analyzer, CheckedPoll, evidence};
+use common::simulated_cluster::Cluster;
 use rce_cluster::commands::{CommandId, Replies};
 use rce_cluster::model::address::Address;
 use rce_cluster::model::errors::QueryError;

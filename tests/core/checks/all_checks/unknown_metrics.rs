@@ -8,9 +8,9 @@ use rce_output::metrics::{ExpositionFormat, encode};
 
 use crate::checks::polls::{healthy, on_all};
 use crate::checks::timeline::Timeline;
-use crate::common::analyzed_replies::samples;
-use crate::common::samples::Samples;
-use crate::common::simulated_cluster::Cluster;
+use common::analyzed_replies::samples;
+use common::samples::Samples;
+use common::simulated_cluster::Cluster;
 
 const FAULTS: [fn(Cluster, &str) -> Cluster; 3] = [Cluster::hang, Cluster::black_hole, Cluster::lock_out];
 

@@ -5,8 +5,8 @@ use rce_cluster::model::time::WallTime;
 
 use crate::checks::check_groups::SETUP_CHECKS;
 use crate::checks::polls::{DAY, PollSequence, healthy, on_all, poll_once};
-use crate::common::scenario::{commands, evidence};
-use crate::common::simulated_cluster::START;
+use common::scenario::{commands, evidence};
+use common::simulated_cluster::START;
 
 #[test]
 fn expiring_certificate_is_reported() {

@@ -3,8 +3,8 @@
 use rce_cluster::model::errors::QueryError;
 
 use crate::checks::polls::on_all;
-use crate::common::scenario::{analyze_second, steps};
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::{analyze_second, steps};
+use common::simulated_cluster::Cluster;
 
 #[test]
 fn first_step_names_the_cause_and_keeps_the_verification() {

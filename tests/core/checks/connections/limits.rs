@@ -6,7 +6,7 @@ use rce_cluster::model::finding::EvidenceValue;
 use crate::checks::check_groups::NODE_CHECKS;
 use crate::checks::polls::{find_evidence, healthy, poll_once, poll_twice};
 use crate::checks::timeline::Timeline;
-use crate::common::simulated_cluster::Cluster;
+use common::simulated_cluster::Cluster;
 
 #[test]
 fn clients_near_maxclients_are_reported() {

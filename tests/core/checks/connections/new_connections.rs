@@ -8,8 +8,8 @@ use rce_cluster::model::node_snapshot::new_connections::ConnectionProbe;
 use rce_cluster::model::time::WallTime;
 use rce_diagnosis::checks::CheckSettings;
 
-use crate::common::scenario::{Analyzer, CheckedPoll, analyze, commands, evidence};
-use crate::common::simulated_cluster::{Cluster, START};
+use common::scenario::{Analyzer, CheckedPoll, analyze, commands, evidence};
+use common::simulated_cluster::{Cluster, START};
 
 const CHECK: &str = "connections_refused";
 const INTERVAL: u64 = 5;

@@ -2,8 +2,8 @@
 
 use crate::checks::polls::{healthy, info_on_all, poll_all};
 use crate::checks::timeline::{Timeline, failed, restarted, with_keys};
-use crate::common::scenario::{CheckedPoll, evidence};
-use crate::common::simulated_cluster::{Cluster, Link};
+use common::scenario::{CheckedPoll, evidence};
+use common::simulated_cluster::{Cluster, Link};
 
 const PAGE: &str = "data_lost";
 const TICKET: &str = "keys_flushed";

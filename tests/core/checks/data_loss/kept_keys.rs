@@ -5,8 +5,8 @@ use rce_cluster::model::slots::SlotSet;
 
 use crate::checks::polls::{PollSequence, healthy};
 use crate::checks::timeline::with_keys;
-use crate::common::scenario::{CheckedPoll, evidence};
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::{CheckedPoll, evidence};
+use common::simulated_cluster::Cluster;
 
 const CODE: &str = "orphaned_keys";
 

@@ -7,8 +7,8 @@ use rce_cluster::model::event_log::Event;
 use rce_cluster::model::reply::Reply;
 
 use crate::checks::timeline::{Timeline, failed, restarted, with_keys};
-use crate::common::scenario::{CheckedPoll, analyze, commands, evidence};
-use crate::common::simulated_cluster::{Cluster, Link, START};
+use common::scenario::{CheckedPoll, analyze, commands, evidence};
+use common::simulated_cluster::{Cluster, Link, START};
 
 const CODE: &str = "keys_flushed";
 const SHARD: [&str; 2] = ["m1", "r1"];

@@ -5,8 +5,8 @@ use std::time::Duration;
 use rce_cluster::model::cluster_nodes::FailureFlag;
 
 use crate::checks::polls::poll_all;
-use crate::common::scenario::{Analyzer, analyze, evidence};
-use crate::common::simulated_cluster::{Cluster, Link};
+use common::scenario::{Analyzer, analyze, evidence};
+use common::simulated_cluster::{Cluster, Link};
 
 fn with_keys(cluster: Cluster, name: &str, keys: u64) -> Cluster {
     cluster.info(name, "db0", &format!("keys={keys},expires=0,avg_ttl=0"))

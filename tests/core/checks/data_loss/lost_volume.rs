@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use crate::checks::polls::on_all;
 use crate::checks::timeline::{Timeline, failed};
-use crate::common::scenario::{self, Analyzer, CheckedPoll, analyze, evidence};
-use crate::common::simulated_cluster::{Cluster, Link};
+use common::scenario::{self, Analyzer, CheckedPoll, analyze, evidence};
+use common::simulated_cluster::{Cluster, Link};
 use rce_cluster::model::cluster_nodes::FailureFlag;
 use rce_cluster::model::slots::SlotSet;
 

@@ -3,8 +3,8 @@
 use crate::checks::incidents::find_only_incident;
 use crate::checks::polls::{healthy, info_on_all};
 use crate::checks::timeline::{Timeline, failed};
-use crate::common::scenario::{Analyzer, CheckedPoll, evidence};
-use crate::common::simulated_cluster::{Cluster, Link};
+use common::scenario::{Analyzer, CheckedPoll, evidence};
+use common::simulated_cluster::{Cluster, Link};
 
 const CODE: &str = "data_lost";
 const OLD_HISTORY: &str = "1111111111111111111111111111111111111111";

@@ -6,8 +6,8 @@ use rce_operations::topology::promote::{self, Request};
 
 use crate::checks::polls::{PollSequence, healthy, on_all};
 use crate::checks::timeline::{Timeline, failed, with_keys};
-use crate::common::scenario::{analyze, commands, evidence};
-use crate::common::simulated_cluster::{Cluster, Link};
+use common::scenario::{analyze, commands, evidence};
+use common::simulated_cluster::{Cluster, Link};
 
 const FIRST_SHARD: &str = "1111111111111111111111111111111111111111";
 const SECOND_SHARD: &str = "2222222222222222222222222222222222222222";

@@ -6,8 +6,8 @@ use rce_cluster::model::slots::SlotSet;
 
 use crate::checks::polls::{PollSequence, healthy};
 use crate::checks::timeline::{failed, with_keys};
-use crate::common::scenario::{CheckedPoll, evidence};
-use crate::common::simulated_cluster::{Cluster, Link, Server};
+use common::scenario::{CheckedPoll, evidence};
+use common::simulated_cluster::{Cluster, Link, Server};
 
 const CODE: &str = "data_lost";
 

@@ -6,8 +6,8 @@ use rce_cluster::model::slots::SlotSet;
 use crate::checks::check_groups::SETUP_CHECKS;
 use crate::checks::polls::{PollSequence, healthy, poll_once};
 use crate::checks::timeline::failed;
-use crate::common::scenario::{CheckedPoll, commands, evidence};
-use crate::common::simulated_cluster::{Cluster, Link};
+use common::scenario::{CheckedPoll, commands, evidence};
+use common::simulated_cluster::{Cluster, Link};
 
 #[test]
 fn keys_in_foreign_slots_are_reported_after_a_second_count() {

@@ -4,8 +4,8 @@ use rce_diagnosis::advice::Reader;
 
 use crate::checks::polls::healthy;
 use crate::checks::timeline::{Timeline, failed, restarted, with_keys};
-use crate::common::scenario::{CheckedPoll, analyze};
-use crate::common::simulated_cluster::{Cluster, Link};
+use common::scenario::{CheckedPoll, analyze};
+use common::simulated_cluster::{Cluster, Link};
 
 const CODE: &str = "node_failed";
 const HOLD: &str = "Let `10.0.0.4:6379` hold back";

@@ -10,8 +10,8 @@ use rce_cluster::model::reply::Reply;
 
 use crate::checks::check_groups::NODE_CHECKS;
 use crate::checks::polls::{POLL, find_evidence, healthy, poll_all_with, poll_once, setup};
-use crate::common::scenario::{Analyzer, analyze};
-use crate::common::simulated_cluster::{Cluster, Link, Server};
+use common::scenario::{Analyzer, analyze};
+use common::simulated_cluster::{Cluster, Link, Server};
 
 #[test]
 fn failed_persistence_is_reported() {

@@ -9,8 +9,8 @@ use rce_operations::holds::check_release;
 
 use crate::checks::polls::on_all;
 use crate::checks::timeline::{Timeline, failed, restarted, with_keys};
-use crate::common::scenario::{CheckedPoll, analyze, evidence};
-use crate::common::simulated_cluster::{Cluster, Link};
+use common::scenario::{CheckedPoll, analyze, evidence};
+use common::simulated_cluster::{Cluster, Link};
 
 const OLD_HISTORY: &str = "1111111111111111111111111111111111111111";
 const NEW_HISTORY: &str = "2222222222222222222222222222222222222222";

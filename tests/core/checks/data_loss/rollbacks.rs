@@ -2,8 +2,8 @@
 
 use crate::checks::polls::{healthy, info_on_all};
 use crate::checks::timeline::{Timeline, restarted};
-use crate::common::scenario::{CheckedPoll, evidence};
-use crate::common::simulated_cluster::{Cluster, Link};
+use common::scenario::{CheckedPoll, evidence};
+use common::simulated_cluster::{Cluster, Link};
 
 const CODE: &str = "data_lost";
 const OLD_HISTORY: &str = "1111111111111111111111111111111111111111";

@@ -7,8 +7,8 @@ use rce_output::status::check_report::render_json;
 
 use crate::checks::polls::on_all;
 use crate::checks::timeline::{Timeline, failed, restarted, with_keys};
-use crate::common::scenario::{CheckedPoll, analyze, commands};
-use crate::common::simulated_cluster::{Cluster, Link, START};
+use common::scenario::{CheckedPoll, analyze, commands};
+use common::simulated_cluster::{Cluster, Link, START};
 
 const CHECK: &str = "slots_uncovered";
 const CHOICE: &str = "Decide which copy is newer";

@@ -5,8 +5,8 @@ use rce_cluster::model::cluster_nodes::FailureFlag;
 
 use crate::checks::polls::on_all;
 use crate::checks::timeline::{Timeline, failed, restarted, with_keys};
-use crate::common::scenario::{CheckedPoll, analyze, commands};
-use crate::common::simulated_cluster::{Cluster, Link};
+use common::scenario::{CheckedPoll, analyze, commands};
+use common::simulated_cluster::{Cluster, Link};
 
 const UNCOVERED: &str = "slots_uncovered";
 

@@ -3,8 +3,8 @@
 use rce_cluster::model::cluster_nodes::FailureFlag;
 
 use crate::checks::polls::{on_all, poll_all};
-use crate::common::scenario::{Analyzer, CheckedPoll};
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::{Analyzer, CheckedPoll};
+use common::simulated_cluster::Cluster;
 
 /// Old and new primary of the last failover, and the seconds without a live owner.
 fn failover(checked: &CheckedPoll) -> (String, String, f64) {

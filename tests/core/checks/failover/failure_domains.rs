@@ -6,8 +6,8 @@ use rce_output::status::check_report::render_text;
 
 use crate::checks::check_groups::SETUP_CHECKS;
 use crate::checks::polls::{healthy, on_all, poll_once};
-use crate::common::scenario::{commands, evidence};
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::{commands, evidence};
+use common::simulated_cluster::Cluster;
 
 #[test]
 fn host_or_zone_whose_loss_costs_slots_or_quorum_is_reported() {

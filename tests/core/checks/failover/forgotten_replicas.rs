@@ -2,7 +2,7 @@
 
 use crate::checks::polls::healthy;
 use crate::checks::timeline::{Timeline, failed};
-use crate::common::simulated_cluster::Cluster;
+use common::simulated_cluster::Cluster;
 
 const CODE: &str = "replicas_missing";
 const REPLICAS: [&str; 3] = ["r1", "r2", "r3"];

@@ -8,9 +8,9 @@ use rce_cluster::model::finding::Severity;
 
 use crate::checks::polls::{POLL, PollSequence, healthy, later, poll_all};
 use crate::checks::timeline::{Timeline, failed};
-use crate::common::analyzed_replies::samples;
-use crate::common::scenario::{Analyzer, CheckedPoll, commands, evidence};
-use crate::common::simulated_cluster::{Cluster, START};
+use common::analyzed_replies::samples;
+use common::scenario::{Analyzer, CheckedPoll, commands, evidence};
+use common::simulated_cluster::{Cluster, START};
 
 const CHECK: &str = "failover_happened";
 

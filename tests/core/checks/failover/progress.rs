@@ -6,8 +6,8 @@ use rce_cluster::model::cluster_nodes::FailureFlag;
 
 use crate::checks::check_groups::{assert_fires_only, assert_firing};
 use crate::checks::polls::{healthy, label, later};
-use crate::common::scenario::{Analyzer, analyze, analyze_second, commands, evidence};
-use crate::common::simulated_cluster::{Cluster, Link};
+use common::scenario::{Analyzer, analyze, analyze_second, commands, evidence};
+use common::simulated_cluster::{Cluster, Link};
 
 #[test]
 fn failover_stalled() {

@@ -8,8 +8,8 @@ use rce_operations::topology::set;
 
 use crate::checks::check_groups::NODE_CHECKS;
 use crate::checks::polls::{find_evidence, healthy, map, poll_all_with, poll_once, setup};
-use crate::common::scenario::{Analyzer, analyze};
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::{Analyzer, analyze};
+use common::simulated_cluster::Cluster;
 
 #[test]
 fn missing_replicas_are_reported() {

@@ -5,8 +5,8 @@ use rce_diagnosis::checks::CheckSettings;
 
 use crate::checks::polls::healthy;
 use crate::checks::timeline::Timeline;
-use crate::common::scenario::CheckedPoll;
-use crate::common::simulated_cluster::{Cluster, Link};
+use common::scenario::CheckedPoll;
+use common::simulated_cluster::{Cluster, Link};
 
 const CHECK: &str = "slots_interrupted";
 const PAGE: &str = "slots_flapping";

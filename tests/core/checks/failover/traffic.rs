@@ -7,9 +7,9 @@ use std::time::Duration;
 use rce_cluster::model::event_log::Event;
 use rce_cluster::parse::parse_redirected_clients;
 
-use crate::common::analyzed_replies::{exposition, samples};
-use crate::common::scenario::{Analyzer, CheckedPoll, evidence};
-use crate::common::simulated_cluster::Cluster;
+use common::analyzed_replies::{exposition, samples};
+use common::scenario::{Analyzer, CheckedPoll, evidence};
+use common::simulated_cluster::Cluster;
 
 const CODE: &str = "failover_traffic_missing";
 const COMMANDS: &str = "total_commands_processed";

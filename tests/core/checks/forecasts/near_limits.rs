@@ -6,9 +6,9 @@ use std::time::Duration;
 use rce_diagnosis::checks::CheckSettings;
 
 use super::{HOURS, MB, leak, set, watch};
-use crate::common::analyzed_replies::samples;
-use crate::common::scenario::{Analyzer, CheckedPoll};
-use crate::common::simulated_cluster::Cluster;
+use common::analyzed_replies::samples;
+use common::scenario::{Analyzer, CheckedPoll};
+use common::simulated_cluster::Cluster;
 
 const MEMORY: &str = "memory_exhaustion";
 const CLIENTS: &str = "clients_near_limit";

@@ -8,8 +8,8 @@ use rce_cluster::model::time::Now;
 use rce_output::metrics::{self, ExpositionFormat};
 use rce_output::status::check_report;
 
-use crate::common::scenario::{Analyzer, CheckedPoll, analyze};
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::{Analyzer, CheckedPoll, analyze};
+use common::simulated_cluster::Cluster;
 
 /// Commands per second of the primaries, without those of their replica.
 const RATES: [u64; 3] = [100, 200, 700];

@@ -9,8 +9,8 @@ use super::{
 };
 use crate::checks::impact::shares::without_full_coverage;
 use crate::checks::timeline::{Timeline, failed, restarted};
-use crate::common::scenario::CheckedPoll;
-use crate::common::simulated_cluster::{Cluster, Link};
+use common::scenario::CheckedPoll;
+use common::simulated_cluster::{Cluster, Link};
 
 /// Polls once a minute.
 pub(super) fn poll_minutes(timeline: &mut Timeline, cluster: &Cluster, minutes: usize) -> CheckedPoll {

@@ -8,7 +8,7 @@ use crate::checks::polls::on_all;
 use crate::checks::requests::figures::find_impact;
 use crate::checks::requests::traffic::Traffic;
 use crate::checks::timeline::failed;
-use crate::common::simulated_cluster::Cluster;
+use common::simulated_cluster::Cluster;
 
 const BUSY: [Each; 1] = [Ok("get", 1000.0)];
 

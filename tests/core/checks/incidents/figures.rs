@@ -7,8 +7,8 @@ use super::{Each, Shop, USUAL, find_only_incident, list_incidents, to_seconds, t
 use crate::checks::polls::on_all;
 use crate::checks::requests::traffic::Traffic;
 use crate::checks::timeline::{failed, restarted};
-use crate::common::scenario::CheckedPoll;
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::CheckedPoll;
+use common::simulated_cluster::Cluster;
 
 fn find_affected(incident: &Json) -> [f64; 2] {
     ["from", "until"].map(|key| to_seconds(&incident["clients_affected"][key]))

@@ -6,8 +6,8 @@ use serde_json::Value as Json;
 use super::{Shop, USUAL, find_only_incident, to_status};
 use crate::checks::requests::traffic::Each;
 use crate::checks::timeline::failed;
-use crate::common::html_page::Page;
-use crate::common::scenario::CheckedPoll;
+use common::html_page::Page;
+use common::scenario::CheckedPoll;
 
 fn list_steps(checked: &CheckedPoll) -> Vec<Json> {
     find_only_incident(checked)["follow_ups"]["steps"].as_array().unwrap().clone()

@@ -5,7 +5,7 @@ use rce_cluster::model::address::Address;
 use rce_output::status::{self, ClusterStatus};
 
 use super::{Shop, find_only_incident, to_status};
-use crate::common::html_page::Page;
+use common::html_page::Page;
 
 #[test]
 fn pages_of_a_healthy_cluster_show_its_last_incident() {

@@ -9,7 +9,7 @@ use super::boundaries::poll_minutes;
 use super::{Shop, find_only_incident, list_incidents, list_records_without_alert, to_seconds};
 use crate::checks::polls::on_all;
 use crate::checks::timeline::{Timeline, failed};
-use crate::common::simulated_cluster::{Cluster, START};
+use common::simulated_cluster::{Cluster, START};
 
 const DAY: u64 = 86_400;
 

@@ -4,9 +4,9 @@ use rce_cluster::model::cluster_nodes::FailureFlag;
 
 use crate::checks::polls::on_all;
 use crate::checks::timeline::{Timeline, failed, restarted};
-use crate::common::scenario::CheckedPoll;
-use crate::common::scenario::true_metrics::read_metric;
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::CheckedPoll;
+use common::scenario::true_metrics::read_metric;
+use common::simulated_cluster::Cluster;
 
 type Fault = fn(Cluster, &str) -> Cluster;
 

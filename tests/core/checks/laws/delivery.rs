@@ -18,9 +18,9 @@ use rce_cluster::model::time::MonotonicTime;
 use rce_diagnosis::checks::{CHECKS, Check, CheckResult};
 use rce_diagnosis::problems::Problems;
 
-use crate::common::scenario::Analyzer;
-use crate::common::simulated_cluster::Cluster;
 use alertmanager::Labels;
+use common::scenario::Analyzer;
+use common::simulated_cluster::Cluster;
 use problems::{INTERVAL, Problem, find_check, generate_problems};
 
 /// Seconds for which a symptom may outlast its cause, unless its hold is longer.

@@ -5,7 +5,7 @@ use rce_cluster::model::address::Address;
 use rce_cluster::model::cluster_view::ENDPOINT_TYPE;
 
 use super::Timeline;
-use crate::common::simulated_cluster::{Cluster, Link};
+use common::simulated_cluster::{Cluster, Link};
 
 const OWNERS: [&str; 3] = ["m1", "m2", "m3"];
 

@@ -5,8 +5,8 @@ use rce_cluster::commands::CommandId;
 use rce_cluster::model::cluster_nodes::FailureFlag;
 
 use super::Timeline;
-use crate::common::scenario::evidence;
-use crate::common::simulated_cluster::{Cluster, Link};
+use common::scenario::evidence;
+use common::simulated_cluster::{Cluster, Link};
 
 const FAULTS: [fn(Cluster, &str) -> Cluster; 6] = [
     Cluster::kill,

@@ -8,8 +8,8 @@ use rce_cluster::model::cluster_nodes::{FailureFlag, NodeId};
 use rce_cluster::model::node_snapshot::KeyCount;
 
 use super::Timeline;
-use crate::common::scenario::{CheckedPoll, evidence};
-use crate::common::simulated_cluster::{Cluster, Server};
+use common::scenario::{CheckedPoll, evidence};
+use common::simulated_cluster::{Cluster, Server};
 
 /// The only slots with keys: two of each shard at the start.
 const SLOTS: [u16; 6] = [0, 1, 6000, 6001, 12000, 12001];

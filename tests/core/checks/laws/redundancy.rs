@@ -5,8 +5,8 @@ use rce_cluster::model::cluster_nodes::FailureFlag;
 use rce_diagnosis::checks::Redundancy;
 
 use super::Timeline;
-use crate::common::scenario::{analyze, commands};
-use crate::common::simulated_cluster::{Cluster, Link};
+use common::scenario::{analyze, commands};
+use common::simulated_cluster::{Cluster, Link};
 
 /// What keeps a replica of the first shard from taking over.
 const FAULTS: [fn(Cluster, &str) -> Cluster; 5] = [

@@ -8,7 +8,7 @@ use rce_trackers::load::HotSlot;
 
 use crate::checks::check_groups::SETUP_CHECKS;
 use crate::checks::polls::{PollSequence, healthy, on_all, poll_once, poll_twice};
-use crate::common::scenario::{commands, evidence};
+use common::scenario::{commands, evidence};
 
 #[test]
 fn overloaded_shard_is_reported_with_its_load() {

@@ -8,7 +8,7 @@ use super::workload::Work::{self, Calls, Counter, Queued};
 use super::workload::with;
 use super::{USUAL, Workload};
 use crate::checks::timeline::failed;
-use crate::common::scenario::CheckedPoll;
+use common::scenario::CheckedPoll;
 
 const SLOW: Work = Queued(200);
 const EVICTIONS: &str = "Evictions rose from 4,200 to 30,000 a second on 10.0.0.1:6379.";

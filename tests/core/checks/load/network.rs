@@ -5,8 +5,8 @@ use rce_cluster::model::node_snapshot::pings::Scope::{EachConnection, OneConnect
 use super::workload::Work::{self, Counter, Cpu, Lost, Ping, Queued};
 use super::workload::with;
 use super::{USUAL, Workload, describe, firing};
-use crate::common::scenario::CheckedPoll;
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::CheckedPoll;
+use common::simulated_cluster::Cluster;
 
 const BURST: Work = Counter("total_net_output_bytes", 2e6);
 const DELAYS: [Work; 4] = [Ping(400, EachConnection); 4];

@@ -10,9 +10,9 @@ use super::workload::Work::{self, Calls, Counter, Cpu, Ping, Queued, Waits};
 use super::workload::with;
 use super::{USUAL, Workload, describe, firing};
 use crate::checks::polls::on_all;
-use crate::common::analyzed_replies::samples;
-use crate::common::scenario::CheckedPoll;
-use crate::common::simulated_cluster::{Cluster, Link};
+use common::analyzed_replies::samples;
+use common::scenario::CheckedPoll;
+use common::simulated_cluster::{Cluster, Link};
 
 const FREEZE: [Work; 1] = [Ping(700, Node)];
 

@@ -3,7 +3,7 @@
 use super::workload::Work::{self, Calls, Counter, Cpu, Delayed, Queued, Waits};
 use super::workload::with;
 use super::{USUAL, Workload, change, describe, firing};
-use crate::common::scenario::{CheckedPoll, commands};
+use common::scenario::{CheckedPoll, commands};
 
 const ALL: [&str; 6] = ["m1", "m2", "m3", "r1", "r2", "r3"];
 

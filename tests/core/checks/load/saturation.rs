@@ -9,8 +9,8 @@ use rce_trackers::load::HotSlot;
 use super::workload::Work::{Calls, Counter, Cpu, Queued, Waits};
 use super::workload::with;
 use super::{HOT, USUAL, Workload, change, describe, firing};
-use crate::common::analyzed_replies::samples;
-use crate::common::scenario::commands;
+use common::analyzed_replies::samples;
+use common::scenario::commands;
 
 fn measure_slots(workload: &mut Workload, shares: &[f64]) {
     let slot =

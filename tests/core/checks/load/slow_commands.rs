@@ -5,7 +5,7 @@ use rce_cluster::model::reply::Reply;
 use rce_cluster::parse::parse_slow_log;
 
 use crate::checks::timeline::Timeline;
-use crate::common::simulated_cluster::Cluster;
+use common::simulated_cluster::Cluster;
 
 /// Polls a node whose slow log has these ids, oldest first. Reads the log if it is outdated, and returns the count after that.
 fn count(timeline: &mut Timeline, cluster: &Cluster, ids: impl IntoIterator<Item = i64>) -> Option<u64> {

@@ -10,8 +10,8 @@ use super::workload::with;
 use super::{USUAL, Workload};
 use crate::checks::check_groups::NODE_CHECKS;
 use crate::checks::polls::{find_evidence, healthy, poll_all_with, poll_once, poll_twice, setup};
-use crate::common::scenario::commands;
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::commands;
+use common::simulated_cluster::Cluster;
 
 #[test]
 fn slow_node_is_reported() {

@@ -11,8 +11,8 @@ use super::workload::with;
 use super::{USUAL, Workload, describe, firing};
 use crate::checks::polls::on_all;
 use crate::checks::timeline::failed;
-use crate::common::scenario::{CheckedPoll, evidence};
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::{CheckedPoll, evidence};
+use common::simulated_cluster::Cluster;
 
 /// One KEYS of 4 s within the five seconds of a poll.
 const KEYS: [Work; 2] = [Calls("keys", 0.2, 0.8), Cpu(0.8)];

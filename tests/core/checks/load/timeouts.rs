@@ -11,8 +11,8 @@ use super::workload::with;
 use super::{USUAL, Workload};
 use crate::checks::incidents::{list_incidents, to_status};
 use crate::checks::timeline::failed;
-use crate::common::analyzed_replies::samples;
-use crate::common::scenario::CheckedPoll;
+use common::analyzed_replies::samples;
+use common::scenario::CheckedPoll;
 
 const FREEZE: [Work; 1] = [Ping(700, Node)];
 const LOSS: [Work; 2] = [Lost(2), Ping(220, OneConnection)];

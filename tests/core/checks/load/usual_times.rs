@@ -5,7 +5,7 @@ use rce_cluster::model::node_snapshot::pings::Scope::{EachConnection, OneConnect
 use super::workload::Work::{self, Calls, Cpu, Delayed, Ping};
 use super::workload::with;
 use super::{USUAL, Workload, describe, firing};
-use crate::common::scenario::{CheckedPoll, commands};
+use common::scenario::{CheckedPoll, commands};
 
 const ALL: [&str; 6] = ["m1", "m2", "m3", "r1", "r2", "r3"];
 const NOTHING: [&str; 0] = [];

@@ -9,8 +9,8 @@ use rce_cluster::model::watched_keys::OwnReads;
 
 use super::USUAL;
 use crate::checks::timeline::Timeline;
-use crate::common::scenario::CheckedPoll;
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::CheckedPoll;
+use common::simulated_cluster::Cluster;
 
 /// What a node does in each second.
 #[derive(Clone, Copy)]

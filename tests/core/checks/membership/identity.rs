@@ -5,8 +5,8 @@ mod replaced_nodes;
 
 use std::time::Duration;
 
-use crate::common::scenario::{Analyzer, CheckedPoll, analyze_second, commands, evidence};
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::{Analyzer, CheckedPoll, analyze_second, commands, evidence};
+use common::simulated_cluster::Cluster;
 use rce_cluster::commands::Replies;
 use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_view::{Member, SeedAddress};

@@ -1,7 +1,7 @@
 //! A seed that knows no other node, next to a working cluster.
 
 use super::identity::{later, seed, target, watch};
-use crate::common::simulated_cluster::Cluster;
+use common::simulated_cluster::Cluster;
 
 #[test]
 fn seed_that_is_alone_leads_to_another_cluster_only_if_it_owns_slots() {

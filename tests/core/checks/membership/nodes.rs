@@ -8,8 +8,8 @@ use rce_cluster::model::cluster_nodes::FailureFlag;
 
 use crate::checks::check_groups::{assert_fires_only, assert_firing};
 use crate::checks::polls::{healthy, label};
-use crate::common::scenario::{Analyzer, analyze, commands, evidence};
-use crate::common::simulated_cluster::{Cluster, START};
+use common::scenario::{Analyzer, analyze, commands, evidence};
+use common::simulated_cluster::{Cluster, START};
 
 #[test]
 fn clusters_merged() {

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use crate::common::scenario::{Analyzer, CheckedPoll, analyze};
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::{Analyzer, CheckedPoll, analyze};
+use common::simulated_cluster::Cluster;
 
 const CODE: &str = "memory_exhaustion";
 const MB: u64 = 1_000_000;

@@ -4,8 +4,8 @@ use rce_cluster::commands::CommandId;
 use rce_cluster::model::address::Address;
 
 use crate::checks::polls::{healthy, info_on_all, on_all};
-use crate::common::scenario::{Analyzer, analyze, evidence, steps};
-use crate::common::simulated_cluster::{Cluster, Server};
+use common::scenario::{Analyzer, analyze, evidence, steps};
+use common::simulated_cluster::{Cluster, Server};
 
 /// A cache on hosts of 10 GB: policy, maxmemory, used and resident memory of every node.
 fn with_memory(policy: &str, maxmemory: &str, used: &str, resident: &str) -> Cluster {

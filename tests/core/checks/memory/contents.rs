@@ -2,7 +2,7 @@
 
 use crate::checks::check_groups::SETUP_CHECKS;
 use crate::checks::polls::{healthy, on_all, poll_once};
-use crate::common::scenario::evidence;
+use common::scenario::evidence;
 
 #[test]
 fn memory_of_scripts_is_added_up() {

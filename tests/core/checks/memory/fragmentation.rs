@@ -8,9 +8,9 @@ use crate::checks::check_groups::NODE_CHECKS;
 use crate::checks::incidents::to_status;
 use crate::checks::polls::{find_evidence, healthy, poll_once};
 use crate::checks::timeline::Timeline;
-use crate::common::html_page::Page;
-use crate::common::scenario::{CheckedPoll, commands};
-use crate::common::simulated_cluster::Cluster;
+use common::html_page::Page;
+use common::scenario::{CheckedPoll, commands};
+use common::simulated_cluster::Cluster;
 
 fn with_fragmentation(ratio: &str, bytes: &str) -> Cluster {
     healthy().info("m1", "mem_fragmentation_ratio", ratio).info("m1", "mem_fragmentation_bytes", bytes)

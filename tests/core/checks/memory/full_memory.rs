@@ -6,8 +6,8 @@ use rce_cluster::model::node_snapshot::{KeyCount, SlotStat};
 use rce_cluster::model::slots::SlotSet;
 
 use crate::checks::polls::PollSequence;
-use crate::common::scenario::{Analyzer, CheckedPoll, analyze, commands, evidence};
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::{Analyzer, CheckedPoll, analyze, commands, evidence};
+use common::simulated_cluster::Cluster;
 
 const FULL: &str = "memory_exhaustion";
 const MB: u64 = 1_000_000;

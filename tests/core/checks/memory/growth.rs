@@ -2,7 +2,7 @@
 
 use crate::checks::polls::{healthy, poll_once};
 use crate::checks::timeline::Timeline;
-use crate::common::scenario::{CheckedPoll, commands};
+use common::scenario::{CheckedPoll, commands};
 
 /// Polls a primary with 1000 MB in several states, one after the other.
 ///

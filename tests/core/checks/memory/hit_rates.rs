@@ -8,9 +8,9 @@ use rce_analysis::poll_result;
 use crate::checks::noise::Noise;
 use crate::checks::polls::{healthy, info_on_all, label};
 use crate::checks::timeline::{Timeline, with_keys};
-use crate::common::scenario::steps::assert_steps_can_be_followed;
-use crate::common::scenario::{Analyzer, CheckedPoll, analyze, commands, evidence};
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::steps::assert_steps_can_be_followed;
+use common::scenario::{Analyzer, CheckedPoll, analyze, commands, evidence};
+use common::simulated_cluster::Cluster;
 
 const CODE: &str = "eviction_pressure";
 

@@ -6,7 +6,7 @@ use rce_cluster::model::finding::EvidenceValue;
 
 use crate::checks::check_groups::NODE_CHECKS;
 use crate::checks::polls::{find_evidence, healthy, poll_all_with, poll_once, setup};
-use crate::common::simulated_cluster::Cluster;
+use common::simulated_cluster::Cluster;
 
 #[test]
 fn memory_near_maxmemory_is_reported() {

@@ -5,8 +5,8 @@ use rce_cluster::model::time::WallTime;
 
 use crate::checks::check_groups::SETUP_CHECKS;
 use crate::checks::polls::{PollSequence, healthy, poll_once};
-use crate::common::scenario::{commands, evidence};
-use crate::common::simulated_cluster::{Cluster, START, Server};
+use common::scenario::{commands, evidence};
+use common::simulated_cluster::{Cluster, START, Server};
 
 #[test]
 fn failed_atomic_migration_is_reported_unless_the_slots_have_moved() {

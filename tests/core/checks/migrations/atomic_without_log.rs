@@ -4,8 +4,8 @@
 use std::time::Duration;
 
 use crate::checks::polls::on_all;
-use crate::common::scenario::{Analyzer, CheckedPoll, evidence};
-use crate::common::simulated_cluster::{Cluster, Server};
+use common::scenario::{Analyzer, CheckedPoll, evidence};
+use common::simulated_cluster::{Cluster, Server};
 use rce_cluster::commands::CommandId;
 
 /// `migration_silent_seconds` and a poll more.

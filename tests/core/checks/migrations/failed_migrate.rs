@@ -5,8 +5,8 @@ use std::time::Duration;
 use rce_cluster::model::finding::Finding;
 
 use crate::checks::polls::{PollSequence, healthy, info_on_all, later, poll_once};
-use crate::common::scenario::{Analyzer, CheckedPoll, commands, steps};
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::{Analyzer, CheckedPoll, commands, steps};
+use common::simulated_cluster::Cluster;
 
 const STALLED: &str = "migration_stalled";
 const RESTORE: &str = "restore-asking";

@@ -2,8 +2,8 @@
 
 use rce_cluster::model::cluster_nodes::FailureFlag;
 
-use crate::common::scenario::{analyze, commands, evidence, steps};
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::{analyze, commands, evidence, steps};
+use common::simulated_cluster::Cluster;
 
 const STALLED: &str = "migration_stalled";
 

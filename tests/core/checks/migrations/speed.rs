@@ -5,8 +5,8 @@ use std::time::Duration;
 use rce_output::status::check_report;
 use rce_trackers::migrations::SlotTransfer;
 
-use crate::common::scenario::{Analyzer, CheckedPoll};
-use crate::common::simulated_cluster::{Cluster, Server};
+use common::scenario::{Analyzer, CheckedPoll};
+use common::simulated_cluster::{Cluster, Server};
 
 /// The only transfer of a poll.
 fn transfer(checked: &CheckedPoll) -> &SlotTransfer {

@@ -11,8 +11,8 @@ use rce_cluster::model::slots::SlotSet;
 use crate::checks::check_groups::SETUP_CHECKS;
 use crate::checks::polls::{PollSequence, healthy, on_all, poll_once, poll_twice};
 use crate::checks::timeline::Timeline;
-use crate::common::scenario::{commands, evidence};
-use crate::common::simulated_cluster::{Cluster, START, Server};
+use common::scenario::{commands, evidence};
+use common::simulated_cluster::{Cluster, START, Server};
 
 #[test]
 fn slot_that_waits_for_a_failed_node_is_reported_after_its_failover() {

@@ -3,8 +3,8 @@
 use rce_output::status::check_report::render_text;
 
 use crate::checks::polls::{healthy, later};
-use crate::common::scenario::{Analyzer, CheckedPoll, commands};
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::{Analyzer, CheckedPoll, commands};
+use common::simulated_cluster::Cluster;
 
 const SLOW: &str = "migration_slow";
 const STALLED: &str = "migration_stalled";

@@ -5,8 +5,8 @@ use rce_cluster::model::cluster_nodes::FailureFlag::Pfail;
 use super::{Zones, failed_earlier};
 use crate::checks::polls::poll_twice;
 use crate::checks::timeline::failed;
-use crate::common::scenario::{CheckedPoll, analyze};
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::{CheckedPoll, analyze};
+use common::simulated_cluster::Cluster;
 
 const NO_LIVE_NODE: &str = "no live node";
 

@@ -3,8 +3,8 @@
 use super::Zones;
 use crate::checks::incidents::{find_only_incident, list_incidents};
 use crate::checks::timeline::failed;
-use crate::common::scenario::CheckedPoll;
-use crate::common::simulated_cluster::{Cluster, Link};
+use common::scenario::CheckedPoll;
+use common::simulated_cluster::{Cluster, Link};
 
 /// The text of the first due alert of a check, in each poll that has one.
 fn list_texts(polls: &[CheckedPoll], code: &str) -> Vec<String> {

@@ -10,9 +10,9 @@ use rce_output::status::check_report::render_text;
 use super::{Zones, failed_earlier, find_only_problem, find_zone, list_problems, list_work};
 use crate::checks::incidents::to_status;
 use crate::checks::timeline::failed;
-use crate::common::html_page::Page;
-use crate::common::scenario::{CheckedPoll, analyze};
-use crate::common::simulated_cluster::{Cluster, Link};
+use common::html_page::Page;
+use common::scenario::{CheckedPoll, analyze};
+use common::simulated_cluster::{Cluster, Link};
 
 fn read_summary(checked: &CheckedPoll) -> String {
     find_only_problem(checked)["summary"].as_str().unwrap().to_owned()

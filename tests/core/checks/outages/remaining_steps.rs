@@ -6,9 +6,9 @@ use rce_output::status;
 
 use super::{Timeline, Zones, with_keys};
 use crate::checks::incidents::to_status;
-use crate::common::html_page::Page;
-use crate::common::scenario::CheckedPoll;
-use crate::common::simulated_cluster::{Cluster, Link};
+use common::html_page::Page;
+use common::scenario::CheckedPoll;
+use common::simulated_cluster::{Cluster, Link};
 
 fn read_section(checked: &CheckedPoll, id: &str) -> String {
     let page = Page::read(&status::render_cluster_page(&to_status(checked)));

@@ -1,8 +1,8 @@
 //! What loads the cluster bus. The proportions of the counters are those of real servers.
 
 use crate::checks::polls::{PollSequence, healthy, on_all, poll_twice};
-use crate::common::scenario::{CheckedPoll, commands, evidence};
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::{CheckedPoll, commands, evidence};
+use common::simulated_cluster::Cluster;
 
 const CODE: &str = "gossip_rate_high";
 

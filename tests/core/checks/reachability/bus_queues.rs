@@ -9,8 +9,8 @@ use rce_cluster::model::node_snapshot::{NodeSnapshot, Settings};
 
 use crate::checks::polls::{PollSequence, healthy, later, on_all};
 use crate::checks::timeline::failed;
-use crate::common::scenario::{Analyzer, CheckedPoll};
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::{Analyzer, CheckedPoll};
+use common::simulated_cluster::Cluster;
 
 const CODE: &str = "bus_links_saturated";
 const LIMIT: &str = "cluster-link-sendbuf-limit";

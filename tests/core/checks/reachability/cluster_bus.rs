@@ -5,8 +5,8 @@ use rce_cluster::model::node_snapshot::NodeSnapshot;
 
 use crate::checks::check_groups::SETUP_CHECKS;
 use crate::checks::polls::{PollSequence, healthy, on_all, poll_once, poll_twice};
-use crate::common::scenario::evidence;
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::evidence;
+use common::simulated_cluster::Cluster;
 
 #[test]
 fn nearly_full_link_buffer_is_reported_if_it_has_a_limit() {

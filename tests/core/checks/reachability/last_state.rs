@@ -4,8 +4,8 @@ use rce_cluster::model::cluster_nodes::FailureFlag::Fail;
 
 use crate::checks::polls::healthy;
 use crate::checks::timeline::{Timeline, failed};
-use crate::common::scenario::CheckedPoll;
-use crate::common::simulated_cluster::{Cluster, Link, Server};
+use common::scenario::CheckedPoll;
+use common::simulated_cluster::{Cluster, Link, Server};
 
 fn watch(clusters: &[Cluster]) -> CheckedPoll {
     let mut timeline = Timeline::new();

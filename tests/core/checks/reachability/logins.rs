@@ -6,8 +6,8 @@ use rce_cluster::model::cluster_view::SeedAddress;
 use rce_cluster::model::errors::QueryError;
 
 use crate::checks::polls::{POLL, healthy, on_all};
-use crate::common::scenario::{Analyzer, analyze, analyze_second};
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::{Analyzer, analyze, analyze_second};
+use common::simulated_cluster::Cluster;
 
 fn locked_out(cluster: Cluster, error: &str) -> Cluster {
     on_all(cluster, |cluster, name| cluster.silent(name, QueryError::Auth(error.to_owned())))

@@ -6,9 +6,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::checks::polls::on_all;
-use crate::common::captures::{self, State};
-use crate::common::scenario::{Analyzer, CheckedPoll, analyze, commands, evidence};
-use crate::common::simulated_cluster::{Cluster, Server};
+use common::captures::{self, State};
+use common::scenario::{Analyzer, CheckedPoll, analyze, commands, evidence};
+use common::simulated_cluster::{Cluster, Server};
 use rce_cluster::commands::{COMMANDS, CommandId, Need, Replies};
 use rce_cluster::model::errors::QueryError;
 use rce_cluster::model::finding::{CheckState, Finding};

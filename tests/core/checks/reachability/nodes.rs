@@ -6,8 +6,8 @@ use rce_cluster::model::errors::QueryError;
 
 use crate::checks::check_groups::{assert_fires_only, assert_firing};
 use crate::checks::polls::{healthy, label, later, on_all};
-use crate::common::scenario::{analyze, analyze_second, commands, evidence};
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::{analyze, analyze_second, commands, evidence};
+use common::simulated_cluster::Cluster;
 
 #[test]
 fn nodes_that_deny_a_command_are_not_unreachable() {

@@ -6,8 +6,8 @@ use rce_cluster::model::errors::{ErrorCause, QueryError};
 
 use crate::checks::polls::{healthy, on_all};
 use crate::checks::timeline::Timeline;
-use crate::common::scenario::{Analyzer, CheckedPoll, evidence};
-use crate::common::simulated_cluster::{Cluster, START};
+use common::scenario::{Analyzer, CheckedPoll, evidence};
+use common::simulated_cluster::{Cluster, START};
 
 /// Polls a cluster whose nodes all fail with this error, after `healthy_polls` polls in which they have replied.
 fn poll_failing(healthy_polls: usize, error: &QueryError, cause: ErrorCause) -> CheckedPoll {

@@ -11,7 +11,7 @@ use super::{LAST_MINUTE, cluster_at, poll_minute, seeds};
 use crate::checks::incidents::storage::watch_two_incidents;
 use crate::checks::polls::on_all;
 use crate::checks::timeline::{Timeline, failed, restarted, with_keys};
-use crate::common::simulated_cluster::{Cluster, Link, Server};
+use common::simulated_cluster::{Cluster, Link, Server};
 
 /// The content of the state file of each history, by name.
 pub(super) fn save_samples() -> BTreeMap<&'static str, Vec<u8>> {

@@ -12,7 +12,7 @@ use serde_json::Value as Json;
 use super::format::list_format;
 use super::samples::save_samples;
 use super::{assert_every_value_is_read, is_ignored, seeds};
-use crate::common::released::{list_releases, unpack_release};
+use common::released::{list_releases, unpack_release};
 
 const FORMAT: &str = "format.txt";
 

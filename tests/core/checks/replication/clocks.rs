@@ -8,8 +8,8 @@ use rce_cluster::model::time::{WallClock, WallTime};
 
 use crate::checks::check_groups::SETUP_CHECKS;
 use crate::checks::polls::{DAY, PollSequence, healthy, on_all, poll_once};
-use crate::common::scenario::{commands, evidence, steps};
-use crate::common::simulated_cluster::{Cluster, START, Server};
+use common::scenario::{commands, evidence, steps};
+use common::simulated_cluster::{Cluster, START, Server};
 
 /// A healthy cluster in which the clock of `m2` is ahead by this many milliseconds.
 fn with_clock_ahead(millis: u64) -> Cluster {

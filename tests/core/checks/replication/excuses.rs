@@ -1,7 +1,7 @@
 //! A check that leaves a problem to another check, or waits for a second poll, must not leave the problem unreported.
 
 use crate::checks::polls::{healthy, poll_all, poll_once, poll_twice};
-use crate::common::simulated_cluster::{Cluster, Link};
+use common::simulated_cluster::{Cluster, Link};
 
 const LINK: &str = "replica_link_down";
 

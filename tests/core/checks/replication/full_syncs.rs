@@ -8,8 +8,8 @@ use rce_cluster::model::finding::EvidenceValue;
 
 use crate::checks::check_groups::NODE_CHECKS;
 use crate::checks::polls::{POLL, find_evidence, healthy, poll_all, poll_once, with_full_syncs};
-use crate::common::scenario::CheckedPoll;
-use crate::common::simulated_cluster::{Cluster, Link, START};
+use common::scenario::CheckedPoll;
+use common::simulated_cluster::{Cluster, Link, START};
 
 #[test]
 fn repeated_full_syncs_are_reported() {

@@ -6,8 +6,8 @@ use super::stream::{IDLE, LAG, Stream};
 use crate::checks::load::workload::Work::{self, Calls, Counter};
 use crate::checks::load::workload::with;
 use crate::checks::polls::{healthy, poll_twice};
-use crate::common::scenario::CheckedPoll;
-use crate::common::simulated_cluster::{Cluster, Link};
+use common::scenario::CheckedPoll;
+use common::simulated_cluster::{Cluster, Link};
 
 const LINK: &str = "replica_link_down";
 const READS: [Work; 2] = [Calls("get", 20.0, 0.001), Counter("keyspace_hits", 20.0)];

@@ -4,7 +4,7 @@ use rce_cluster::model::finding::EvidenceValue;
 
 use crate::checks::check_groups::NODE_CHECKS;
 use crate::checks::polls::{find_evidence, healthy, label, poll_all, poll_once};
-use crate::common::simulated_cluster::{Cluster, Link};
+use common::simulated_cluster::{Cluster, Link};
 
 #[test]
 fn replica_beyond_the_backlog_is_reported() {

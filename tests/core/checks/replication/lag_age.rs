@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use super::stream::{LAG, Stream};
 use crate::checks::polls::{PollSequence, healthy, later};
-use crate::common::scenario::Analyzer;
-use crate::common::simulated_cluster::{Link, START};
+use common::scenario::Analyzer;
+use common::simulated_cluster::{Link, START};
 
 #[test]
 fn write_that_is_missing_for_30_seconds_is_reported_at_once() {

@@ -3,8 +3,8 @@
 use super::stream::{IDLE, LAG, Stream};
 use crate::checks::load::workload::Work::{self, Calls, Counter, Cpu, Queued, Waits};
 use crate::checks::load::workload::with;
-use crate::common::analyzed_replies::samples;
-use crate::common::scenario::{CheckedPoll, commands, evidence};
+use common::analyzed_replies::samples;
+use common::scenario::{CheckedPoll, commands, evidence};
 
 /// Rates at which the replica gets 500 of 800 kB/s.
 const TOO_SLOW: [u64; 3] = [800_000, 500_000, 500_000];

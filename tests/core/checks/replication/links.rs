@@ -4,7 +4,7 @@ use rce_cluster::model::finding::EvidenceValue;
 
 use crate::checks::check_groups::NODE_CHECKS;
 use crate::checks::polls::{find_evidence, healthy, poll_all, poll_once, poll_twice, with_full_syncs};
-use crate::common::simulated_cluster::{Cluster, Link};
+use common::simulated_cluster::{Cluster, Link};
 
 #[test]
 fn replica_without_its_link_is_reported() {

@@ -8,8 +8,8 @@ use rce_operations::topology::resync;
 use super::stream::LAG;
 use crate::checks::polls::healthy;
 use crate::checks::timeline::{Timeline, failed, with_keys};
-use crate::common::scenario::{analyze, evidence};
-use crate::common::simulated_cluster::{Cluster, Link};
+use common::scenario::{analyze, evidence};
+use common::simulated_cluster::{Cluster, Link};
 
 const OFFSET: u64 = 5_000_000;
 

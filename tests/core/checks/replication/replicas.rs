@@ -7,8 +7,8 @@ use rce_cluster::model::cluster_nodes::FailureFlag;
 
 use crate::checks::check_groups::{assert_fires_only, assert_firing};
 use crate::checks::polls::healthy;
-use crate::common::scenario::{Analyzer, analyze, evidence};
-use crate::common::simulated_cluster::Link;
+use common::scenario::{Analyzer, analyze, evidence};
+use common::simulated_cluster::Link;
 
 #[test]
 fn replica_orphaned() {

@@ -2,8 +2,8 @@
 
 use crate::checks::load::workload::Work::{self, Cpu};
 use crate::checks::load::workload::Workload;
-use crate::common::scenario::CheckedPoll;
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::CheckedPoll;
+use common::simulated_cluster::Cluster;
 
 pub(super) const LAG: &str = "replication_lag";
 pub(super) const IDLE: [Work; 1] = [Cpu(0.02)];

@@ -4,8 +4,8 @@ use rce_analysis::maintenance::ok_to_stop::StopSimulation;
 
 use crate::checks::polls::{healthy, poll_all, poll_once};
 use crate::checks::timeline::failed;
-use crate::common::scenario::CheckedPoll;
-use crate::common::simulated_cluster::{Cluster, Link};
+use common::scenario::CheckedPoll;
+use common::simulated_cluster::{Cluster, Link};
 
 const CODE: &str = "replication_lag_critical";
 

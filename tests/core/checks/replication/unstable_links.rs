@@ -4,7 +4,7 @@ use rce_analysis::maintenance::ok_to_stop::StopSimulation;
 
 use crate::checks::polls::healthy;
 use crate::checks::timeline::Timeline;
-use crate::common::simulated_cluster::{Cluster, Link};
+use common::simulated_cluster::{Cluster, Link};
 
 const CODE: &str = "replica_link_down";
 const START: u64 = 1_000_000;

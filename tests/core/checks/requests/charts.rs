@@ -12,9 +12,9 @@ use super::traffic::Each::{Failed, Ok, Rejected};
 use super::{Traffic, USUAL, change};
 use crate::checks::polls::on_all;
 use crate::checks::timeline::{Timeline, failed};
-use crate::common::html_page::Page;
-use crate::common::scenario::CheckedPoll;
-use crate::common::simulated_cluster::Cluster;
+use common::html_page::Page;
+use common::scenario::CheckedPoll;
+use common::simulated_cluster::Cluster;
 
 fn to_status(checked: &CheckedPoll) -> ClusterStatus<'_> {
     ClusterStatus {

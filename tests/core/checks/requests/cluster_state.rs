@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use crate::checks::incidents::to_status;
-use crate::common::scenario::{Analyzer, CheckedPoll, analyze, evidence};
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::{Analyzer, CheckedPoll, analyze, evidence};
+use common::simulated_cluster::Cluster;
 use rce_cluster::model::cluster_nodes::FailureFlag;
 use rce_diagnosis::checks::CHECKS;
 use rce_output::status::api;

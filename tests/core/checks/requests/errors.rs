@@ -2,7 +2,7 @@
 
 use super::traffic::Each::{Counter, Failed, Ok, Rejected, Unknown};
 use super::{Traffic, USUAL, change, describe, priority, usual_and};
-use crate::common::scenario::commands;
+use common::scenario::commands;
 
 #[test]
 fn half_of_the_requests_page_only_if_fewer_succeed() {

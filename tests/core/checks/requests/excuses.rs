@@ -7,8 +7,8 @@ use super::traffic::Each::{self, Rejected};
 use super::traffic::Traffic;
 use crate::checks::polls::healthy;
 use crate::checks::timeline::{Timeline, with_keys};
-use crate::common::scenario::CheckedPoll;
-use crate::common::simulated_cluster::{Cluster, Link};
+use common::scenario::CheckedPoll;
+use common::simulated_cluster::{Cluster, Link};
 
 const READS: [Each; 1] = [Each::Ok("get", 50.0)];
 

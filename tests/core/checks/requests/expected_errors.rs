@@ -6,8 +6,8 @@ use rce_cluster::commands::CommandId;
 
 use super::traffic::Each::{self, Failed, Ok, Rejected, Unknown};
 use super::{Traffic, USUAL, describe, priority, usual_and, worst_priority};
-use crate::common::analyzed_replies::samples;
-use crate::common::scenario::steps;
+use common::analyzed_replies::samples;
+use common::scenario::steps;
 
 /// The usual load, and a rate limiter with 15 calls per second of which this share fails.
 fn limiter(share: f64) -> Vec<Each> {

@@ -6,9 +6,9 @@ use rce_cluster::model::impact::{Effect, Impact};
 
 use super::traffic::Each::{Counter, Failed, Ok, Rejected};
 use super::{Traffic, USUAL, change, usual_and};
-use crate::common::analyzed_replies::samples;
-use crate::common::scenario::CheckedPoll;
-use crate::common::simulated_cluster::Link;
+use common::analyzed_replies::samples;
+use common::scenario::CheckedPoll;
+use common::simulated_cluster::Link;
 
 /// The requests of the first primary, and the failed ones.
 pub(super) fn read_counters(checked: &CheckedPoll) -> (u64, u64) {

@@ -2,7 +2,7 @@
 
 use super::traffic::Each::{self, Failed, Ok, Rejected};
 use super::{Traffic, USUAL, change, describe, priority, usual_and, worst_priority};
-use crate::common::simulated_cluster::Link;
+use common::simulated_cluster::Link;
 
 const FORGOTTEN: Each = Failed("auth", "WRONGPASS", 2.0);
 

@@ -2,7 +2,7 @@
 
 use super::traffic::Each::{self, Counter, Failed, Ok, Rejected, Unknown};
 use super::{Traffic, USUAL, change, priority, usual_and};
-use crate::common::simulated_cluster::Cluster;
+use common::simulated_cluster::Cluster;
 
 #[track_caller]
 fn assert_quiet(errors: &[Each]) {

@@ -3,8 +3,8 @@
 use rce_cluster::parse::blocked_clients::ListFailure;
 
 use crate::checks::timeline::Timeline;
-use crate::common::scenario::{CheckedPoll, evidence};
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::{CheckedPoll, evidence};
+use common::simulated_cluster::Cluster;
 
 const CODE: &str = "commands_refused";
 

@@ -2,8 +2,8 @@
 
 use crate::checks::polls::{healthy, poll_all};
 use crate::checks::timeline::Timeline;
-use crate::common::scenario::CheckedPoll;
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::CheckedPoll;
+use common::simulated_cluster::Cluster;
 
 const CHECK: &str = "redirect_storm";
 

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use super::figures::find_impact;
 use super::traffic::Each::{self, Ok, Rejected};
 use super::{Traffic, USUAL, describe, priority, usual_and, worst_priority};
-use crate::common::analyzed_replies::samples;
-use crate::common::scenario::CheckedPoll;
+use common::analyzed_replies::samples;
+use common::scenario::CheckedPoll;
 
 const TRY_AGAIN: Each = Rejected("mget", "TRYAGAIN", 30.0);
 

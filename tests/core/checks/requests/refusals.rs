@@ -6,8 +6,8 @@ use rce_cluster::model::finding::EvidenceValue;
 
 use crate::checks::check_groups::NODE_CHECKS;
 use crate::checks::polls::{POLL, find_evidence, healthy, map, poll_all, poll_once, poll_twice};
-use crate::common::scenario::{analyze_second, commands};
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::{analyze_second, commands};
+use common::simulated_cluster::Cluster;
 
 #[test]
 fn refused_commands_are_reported() {

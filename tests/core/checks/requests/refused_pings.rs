@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use crate::common::scenario::{Analyzer, CheckedPoll, evidence};
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::{Analyzer, CheckedPoll, evidence};
+use common::simulated_cluster::Cluster;
 use rce_cluster::commands::CommandId;
 
 /// A cluster whose first primary has sent `errors` MISCONF errors.

@@ -2,7 +2,7 @@
 
 use super::traffic::Each::{self, Failed, Ok, Rejected};
 use super::{Traffic, USUAL, priority, usual_and};
-use crate::common::analyzed_replies::samples;
+use common::analyzed_replies::samples;
 
 const SAVE: [Each; 5] = [
     Ok("scan", 50.0),

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use crate::checks::timeline::Timeline;
-use crate::common::scenario::CheckedPoll;
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::CheckedPoll;
+use common::simulated_cluster::Cluster;
 
 /// Something that clients do. The number is its rate per second.
 #[derive(Clone, Copy)]

@@ -9,8 +9,8 @@ use rce_diagnosis::checks::CHECKS;
 use rce_operations::node_selection::NodeNames;
 
 use crate::checks::polls::{healthy, on_all};
-use crate::common::scenario::{Analyzer, CheckedPoll, analyze, analyze_second, evidence};
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::{Analyzer, CheckedPoll, analyze, analyze_second, evidence};
+use common::simulated_cluster::Cluster;
 
 const NOPERM: &str = "NOPERM User mon has no permissions to run this command";
 

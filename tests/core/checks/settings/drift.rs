@@ -7,8 +7,8 @@ use rce_cluster::commands::CommandId;
 
 use crate::checks::check_groups::SETUP_CHECKS;
 use crate::checks::polls::{healthy, on_all, poll_once};
-use crate::common::scenario::{CheckedPoll, commands};
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::{CheckedPoll, commands};
+use common::simulated_cluster::Cluster;
 
 #[test]
 fn differing_safety_settings_are_reported_and_others_are_not() {

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use crate::common::scenario::Analyzer;
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::Analyzer;
+use common::simulated_cluster::Cluster;
 
 const SAVE: (&str, &str) = ("save", "900 1 300 10 60 10000");
 

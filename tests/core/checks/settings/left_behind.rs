@@ -4,8 +4,8 @@ use rce_cluster::model::cluster_nodes::FailureFlag;
 
 use crate::checks::polls::{healthy, on_all, poll_once};
 use crate::checks::timeline::{Timeline, failed, with_keys};
-use crate::common::scenario::{CheckedPoll, commands};
-use crate::common::simulated_cluster::{Cluster, Link};
+use common::scenario::{CheckedPoll, commands};
+use common::simulated_cluster::{Cluster, Link};
 
 const DRIFT: &str = "config_drift";
 const COVERAGE: &str = "cluster-require-full-coverage";

@@ -6,9 +6,9 @@ use rce_cluster::model::service::Service;
 use rce_polling::capture::Anonymiser;
 
 use crate::checks::timeline::Timeline;
-use crate::common::scenario::hostile_names::{HOSTILE, assert_names_stay_text};
-use crate::common::scenario::{Analyzer, CheckedPoll, analyze, commands, evidence};
-use crate::common::simulated_cluster::{Cluster, Link};
+use common::scenario::hostile_names::{HOSTILE, assert_names_stay_text};
+use common::scenario::{Analyzer, CheckedPoll, analyze, commands, evidence};
+use common::simulated_cluster::{Cluster, Link};
 
 const CODE: &str = "nodes_differ";
 const ALL: [&str; 6] = ["m1", "m2", "m3", "r1", "r2", "r3"];

@@ -5,8 +5,8 @@ use std::time::Duration;
 use rce_cluster::model::check_limits::Limits;
 use rce_polling::config::{Sources, load};
 
-use crate::common::scenario::{Analyzer, CheckedPoll};
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::{Analyzer, CheckedPoll};
+use common::simulated_cluster::Cluster;
 
 const VALIDITY_FACTOR: &str = "cluster-replica-validity-factor";
 

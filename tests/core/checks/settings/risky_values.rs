@@ -2,8 +2,8 @@
 
 use crate::checks::check_groups::SETUP_CHECKS;
 use crate::checks::polls::{PollSequence, healthy, on_all, poll_twice};
-use crate::common::scenario::{CheckedPoll, commands, evidence};
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::{CheckedPoll, commands, evidence};
+use common::simulated_cluster::Cluster;
 
 #[test]
 fn risky_settings_are_reported_with_a_better_value() {

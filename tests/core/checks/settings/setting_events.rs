@@ -7,9 +7,9 @@ use rce_output::status::{ClusterStatus, api, render_cluster_page};
 use serde_json::{Value as Json, json};
 
 use crate::checks::timeline::{Timeline, restarted};
-use crate::common::html_page::Page;
-use crate::common::scenario::CheckedPoll;
-use crate::common::simulated_cluster::Cluster;
+use common::html_page::Page;
+use common::scenario::CheckedPoll;
+use common::simulated_cluster::Cluster;
 
 fn to_status(checked: &CheckedPoll) -> ClusterStatus<'_> {
     ClusterStatus {

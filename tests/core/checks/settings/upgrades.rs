@@ -3,8 +3,8 @@
 use rce_cluster::commands::CommandId;
 
 use crate::checks::polls::{healthy, on_all};
-use crate::common::scenario::{analyze, commands};
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::{analyze, commands};
+use common::simulated_cluster::Cluster;
 
 #[test]
 fn changed_default_is_no_drift_during_an_upgrade() {

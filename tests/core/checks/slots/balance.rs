@@ -3,8 +3,8 @@
 use crate::checks::check_groups::SETUP_CHECKS;
 use crate::checks::polls::{healthy, poll_once};
 use crate::checks::timeline::{Timeline, failed};
-use crate::common::scenario::evidence;
-use crate::common::simulated_cluster::Server;
+use common::scenario::evidence;
+use common::simulated_cluster::Server;
 
 #[test]
 fn uneven_slots_are_compared_with_the_mean() {

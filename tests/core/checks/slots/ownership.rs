@@ -7,8 +7,8 @@ use rce_cluster::model::cluster_nodes::FailureFlag;
 use crate::checks::check_groups::assert_fires_only;
 use crate::checks::polls::{healthy, label, later};
 use crate::checks::timeline::Timeline;
-use crate::common::scenario::{Analyzer, analyze, analyze_second, commands, evidence};
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::{Analyzer, analyze, analyze_second, commands, evidence};
+use common::simulated_cluster::Cluster;
 
 #[test]
 fn slots_uncovered() {

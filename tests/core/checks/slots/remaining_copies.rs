@@ -2,7 +2,7 @@
 
 use crate::checks::polls::{healthy, on_all};
 use crate::checks::timeline::{Timeline, failed, with_keys};
-use crate::common::simulated_cluster::Cluster;
+use common::simulated_cluster::Cluster;
 
 /// The situation of the one finding of a check, after a fault in a cluster that the exporter has watched.
 fn find_situation(code: &str, before: Cluster, fault: impl FnOnce(Cluster) -> Cluster) -> &'static str {

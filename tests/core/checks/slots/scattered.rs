@@ -1,7 +1,7 @@
 //! Primaries that own the slots in turn have thousands of ranges. Sentences count such slots, and only commands and JSON list them.
 
-use crate::common::scenario::analyze;
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::analyze;
+use common::simulated_cluster::Cluster;
 use rce_analysis::maintenance::ok_to_stop::StopSimulation;
 use rce_cluster::model::slots::{SLOT_COUNT, SlotSet};
 use rce_output::status::check_report::{TextOptions, render_json};

@@ -8,8 +8,8 @@ use rce_cluster::model::reply::Reply;
 use rce_diagnosis::checks::CheckSettings;
 
 use crate::checks::timeline::{Timeline, failed};
-use crate::common::scenario::CheckedPoll;
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::CheckedPoll;
+use common::simulated_cluster::Cluster;
 
 #[test]
 fn three_outages_page_together_unless_each_has_paged() {

@@ -1,8 +1,8 @@
 //! Owners of slots that reply to nobody.
 
 use crate::checks::polls::poll_all;
-use crate::common::scenario::{CheckedPoll, evidence};
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::{CheckedPoll, evidence};
+use common::simulated_cluster::Cluster;
 
 /// Reason and number of the uncovered slots.
 fn uncovered_slots(checked: &CheckedPoll) -> Vec<(&'static str, u32)> {

@@ -6,8 +6,8 @@ use rce_diagnosis::advice::find_marked_steps;
 
 use crate::checks::polls::healthy;
 use crate::checks::timeline::{Timeline, with_keys};
-use crate::common::scenario::CheckedPoll;
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::CheckedPoll;
+use common::simulated_cluster::Cluster;
 
 const CHECK: &str = "slots_uncovered";
 

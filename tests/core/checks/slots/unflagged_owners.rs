@@ -6,8 +6,8 @@ use rce_cluster::model::cluster_nodes::FailureFlag;
 use rce_operations::topology::promote::{self, Method, Request};
 
 use crate::checks::polls::{healthy, on_all, poll_all, poll_once, poll_twice};
-use crate::common::scenario::{Analyzer, CheckedPoll, evidence};
-use crate::common::simulated_cluster::{Cluster, Link};
+use common::scenario::{Analyzer, CheckedPoll, evidence};
+use common::simulated_cluster::{Cluster, Link};
 
 const PROMOTION: &str = "repair promote 10.0.0.4:6379 --replaces 10.0.0.1:6379";
 

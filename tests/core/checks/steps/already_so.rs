@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use crate::common::scenario::{Analyzer, CheckedPoll, analyze, analyze_second, commands, steps};
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::{Analyzer, CheckedPoll, analyze, analyze_second, commands, steps};
+use common::simulated_cluster::Cluster;
 
 const POLL: Duration = Duration::from_secs(5);
 

@@ -1,7 +1,7 @@
 //! Steps that change settings have values that fit: buffers that do not push out keys, and memory that the hosts have.
 
-use crate::common::scenario::{self, Analyzer, CheckedPoll, analyze, analyze_second, steps};
-use crate::common::simulated_cluster::{Cluster, Link};
+use common::scenario::{self, Analyzer, CheckedPoll, analyze, analyze_second, steps};
+use common::simulated_cluster::{Cluster, Link};
 use rce_analysis::poll_result::PollResult;
 use rce_diagnosis::advice::find_steps;
 use std::time::Duration;

@@ -9,8 +9,8 @@ use rce_polling::config::{Sources, load};
 
 use crate::checks::polls::healthy;
 use crate::checks::timeline::failed;
-use crate::common::scenario::{Analyzer, CheckedPoll, analyze, commands};
-use crate::common::simulated_cluster::{Cluster, Link};
+use common::scenario::{Analyzer, CheckedPoll, analyze, commands};
+use common::simulated_cluster::{Cluster, Link};
 
 #[test]
 fn commands_for_servers_with_tls_use_tls() {

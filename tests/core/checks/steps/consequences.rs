@@ -6,8 +6,8 @@ use rce_output::status::{ClusterStatus, render_cluster_page};
 use serde_json::Value as Json;
 
 use crate::checks::polls::healthy;
-use crate::common::captures;
-use crate::common::scenario::{Analyzer, CheckedPoll, analyze, analyze_second};
+use common::captures;
+use common::scenario::{Analyzer, CheckedPoll, analyze, analyze_second};
 
 fn analyze_recorded(server: &str, state: &str) -> CheckedPoll {
     let nodes = captures::state(server, state).nodes();

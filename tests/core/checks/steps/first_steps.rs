@@ -1,10 +1,10 @@
 //! The steps for a finding fit what happened: a wrong one can delete the last copy of the data.
 
 use crate::checks::timeline::Timeline;
-use crate::common::captures;
-use crate::common::recommended_commands::CHANGING;
-use crate::common::scenario::{self, Analyzer, CheckedPoll, analyze, analyze_second};
-use crate::common::simulated_cluster::{Cluster, Link, Server};
+use common::captures;
+use common::recommended_commands::CHANGING;
+use common::scenario::{self, Analyzer, CheckedPoll, analyze, analyze_second};
+use common::simulated_cluster::{Cluster, Link, Server};
 use rce_cluster::model::cluster_nodes::FailureFlag;
 use rce_diagnosis::advice::find_steps;
 

@@ -4,8 +4,8 @@ use rce_cluster::model::cluster_nodes::FailureFlag;
 
 use crate::checks::polls::healthy;
 use crate::checks::timeline::{failed, with_keys};
-use crate::common::scenario::{analyze, commands};
-use crate::common::simulated_cluster::{Cluster, Server};
+use common::scenario::{analyze, commands};
+use common::simulated_cluster::{Cluster, Server};
 
 const CHECK: &str = "slots_uncovered";
 const ASSIGN: &str = "redis-cluster-exporter repair assign 0-1999 --to 10.0.0.4:6379 --yes";

@@ -8,8 +8,8 @@ use rce_diagnosis::advice::find_marked_steps;
 
 use crate::checks::polls::healthy;
 use crate::checks::timeline::{Timeline, failed, with_keys};
-use crate::common::scenario::CheckedPoll;
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::CheckedPoll;
+use common::simulated_cluster::Cluster;
 
 fn with_failed_save(cluster: Cluster, name: &str) -> Cluster {
     cluster.info(name, "rdb_last_bgsave_status", "err")

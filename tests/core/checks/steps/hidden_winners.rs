@@ -6,8 +6,8 @@ use rce_cluster::model::cluster_nodes::FailureFlag;
 use super::former_owners::silence;
 use crate::checks::polls::healthy;
 use crate::checks::timeline::{Timeline, failed, with_keys};
-use crate::common::scenario::{CheckedPoll, commands};
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::{CheckedPoll, commands};
+use common::simulated_cluster::Cluster;
 
 const CHECK: &str = "node_failed";
 

@@ -6,10 +6,10 @@ use std::time::Duration;
 use crate::checks::impact::shares::{
     judge_of_busy_cluster, lose_first_shard, under_load, without_full_coverage,
 };
-use crate::common::html_page::Page;
-use crate::common::scenario::true_metrics::read_metric;
-use crate::common::scenario::{Analyzer, CheckedPoll, analyze, analyze_second, commands};
-use crate::common::simulated_cluster::Cluster;
+use common::html_page::Page;
+use common::scenario::true_metrics::read_metric;
+use common::scenario::{Analyzer, CheckedPoll, analyze, analyze_second, commands};
+use common::simulated_cluster::Cluster;
 use rce_cluster::model::cluster_nodes::FailureFlag;
 use rce_output::status::check_report::{TextOptions, render_text};
 use rce_output::status::{ClusterStatus, render_cluster_page, render_start_page};

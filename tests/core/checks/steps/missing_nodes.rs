@@ -8,8 +8,8 @@ use rce_output::status::check_report::render_json;
 use super::procedures::find_json;
 use crate::checks::polls::healthy;
 use crate::checks::timeline::{Timeline, failed, restarted, with_keys};
-use crate::common::scenario::{CheckedPoll, analyze, commands};
-use crate::common::simulated_cluster::{Cluster, Link, Server};
+use common::scenario::{CheckedPoll, analyze, commands};
+use common::simulated_cluster::{Cluster, Link, Server};
 
 const HOLD: &str = "Let `10.0.0.4:6379` hold back";
 const REJOIN: &str = "Let `10.0.0.1:6379` rejoin";

@@ -2,7 +2,7 @@
 
 use crate::checks::polls::{healthy, poll_once};
 use crate::checks::timeline::failed;
-use crate::common::simulated_cluster::Cluster;
+use common::simulated_cluster::Cluster;
 
 const CHECK: &str = "replicas_missing";
 

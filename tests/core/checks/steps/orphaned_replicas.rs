@@ -4,8 +4,8 @@ use rce_diagnosis::advice::find_marked_steps;
 
 use crate::checks::polls::{on_all, poll_all};
 use crate::checks::timeline::{failed, with_keys};
-use crate::common::scenario::CheckedPoll;
-use crate::common::simulated_cluster::{Cluster, Link};
+use common::scenario::CheckedPoll;
+use common::simulated_cluster::{Cluster, Link};
 
 const CODE: &str = "replica_orphaned";
 

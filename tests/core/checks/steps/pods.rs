@@ -6,8 +6,8 @@ use rce_output::status::check_report::render_text;
 
 use crate::checks::polls::on_all;
 use crate::checks::timeline::{Timeline, failed};
-use crate::common::scenario::{CheckedPoll, analyze, commands, steps};
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::{CheckedPoll, analyze, commands, steps};
+use common::simulated_cluster::Cluster;
 
 fn in_pods(mut cluster: Cluster) -> Cluster {
     for (index, name) in cluster.names().iter().enumerate() {

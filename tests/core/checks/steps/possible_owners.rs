@@ -4,8 +4,8 @@ use super::former_owners::silence;
 use super::missing_nodes::list_last_resort;
 use crate::checks::polls::healthy;
 use crate::checks::timeline::{failed, with_keys};
-use crate::common::scenario::{analyze, commands};
-use crate::common::simulated_cluster::{Cluster, Server};
+use common::scenario::{analyze, commands};
+use common::simulated_cluster::{Cluster, Server};
 
 const CHECK: &str = "slots_uncovered";
 const SERVERS: [Server; 3] = [Server::Redis72, Server::Redis84, Server::Valkey9];

@@ -5,8 +5,8 @@ use rce_output::status::check_report::render_json;
 use serde_json::{Value as Json, json};
 
 use crate::checks::timeline::{Timeline, failed, restarted, with_keys};
-use crate::common::scenario::{CheckedPoll, analyze, analyze_second, commands};
-use crate::common::simulated_cluster::{Cluster, Link, Server};
+use common::scenario::{CheckedPoll, analyze, analyze_second, commands};
+use common::simulated_cluster::{Cluster, Link, Server};
 
 fn healthy() -> Cluster {
     Cluster::healthy(3, 1)

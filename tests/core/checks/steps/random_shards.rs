@@ -6,8 +6,8 @@ use rce_cluster::model::cluster_nodes::FailureFlag;
 use rce_operations::topology::promote::{self, Request};
 
 use crate::checks::timeline::with_keys;
-use crate::common::scenario::Analyzer;
-use crate::common::simulated_cluster::{Cluster, Link};
+use common::scenario::Analyzer;
+use common::simulated_cluster::{Cluster, Link};
 
 const REPLICAS: [&str; 3] = ["r1_1", "r1_2", "r1_3"];
 

@@ -6,8 +6,8 @@ use rce_cluster::model::service::Service;
 
 use crate::checks::polls::{healthy, on_all};
 use crate::checks::timeline::failed;
-use crate::common::scenario::{Analyzer, analyze, commands};
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::{Analyzer, analyze, commands};
+use common::simulated_cluster::Cluster;
 
 fn without_config(cluster: Cluster) -> Cluster {
     let error = "ERR unknown command 'CONFIG', with args beginning with: 'GET'";

@@ -2,8 +2,8 @@
 
 use crate::checks::polls::{healthy, on_all, with_full_syncs};
 use crate::checks::timeline::{Timeline, failed};
-use crate::common::scenario::{CheckedPoll, analyze};
-use crate::common::simulated_cluster::Link;
+use common::scenario::{CheckedPoll, analyze};
+use common::simulated_cluster::Link;
 
 #[track_caller]
 fn assert_begins_with_the_fork(checked: &CheckedPoll, code: &str) {

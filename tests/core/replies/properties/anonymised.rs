@@ -16,8 +16,8 @@ use rce_polling::capture::Anonymiser;
 
 use super::config;
 use super::polls::scenario;
-use crate::common::analyzed_replies::analyze_replies;
-use crate::common::simulated_cluster::Cluster;
+use common::analyzed_replies::analyze_replies;
+use common::simulated_cluster::Cluster;
 
 const NODES: usize = 6;
 

@@ -14,8 +14,8 @@ use rce_diagnosis::checks::{CheckResult, RequiredReplies};
 
 use super::config;
 use super::polls::scenario;
-use crate::common::analyzed_replies::analyze_replies;
-use crate::common::simulated_cluster::{Cluster, Server};
+use common::analyzed_replies::analyze_replies;
+use common::simulated_cluster::{Cluster, Server};
 
 fn poll(replies: &[Replies], polls: u32) -> Arc<PollResult> {
     let result = analyze_replies(replies, AddressTranslator::default(), polls);

@@ -13,8 +13,8 @@ use rce_cluster::model::cluster_nodes::FailureFlag;
 use rce_operations::node_selection::{NodeNames, select_nodes};
 
 use super::config;
-use crate::common::analyzed_replies::analyze_replies;
-use crate::common::simulated_cluster::{Cluster, Link};
+use common::analyzed_replies::analyze_replies;
+use common::simulated_cluster::{Cluster, Link};
 
 /// What is wrong with a replica from the beginning.
 #[derive(Clone, Copy, Debug, PartialEq)]

@@ -14,8 +14,8 @@ use rce_cluster::model::reply::Reply;
 use rce_cluster::model::slots::SlotSet;
 
 use super::config;
-use crate::common::analyzed_replies::{analyze_replies, exposition_of, samples};
-use crate::common::simulated_cluster::{Cluster, Server};
+use common::analyzed_replies::{analyze_replies, exposition_of, samples};
+use common::simulated_cluster::{Cluster, Server};
 
 const CHANGE_COUNT: usize = 14;
 

@@ -7,10 +7,10 @@ use std::sync::Arc;
 use rce_analysis::poll_result::PollResult;
 
 use super::poll_once;
-use crate::common::analyzed_replies::{CLUSTER, exposition};
-use crate::common::captures::{State, state, states};
-use crate::common::golden::golden;
-use crate::common::real_servers::available;
+use common::analyzed_replies::{CLUSTER, exposition};
+use common::captures::{State, state, states};
+use common::golden::golden;
+use common::real_servers::available;
 
 /// Faults for which the golden file has all nodes, with the metrics that combine the replies of several nodes.
 const FAULT_STATES: [(&str, &str); 12] = [

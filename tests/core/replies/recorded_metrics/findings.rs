@@ -12,9 +12,9 @@ use rce_cluster::model::finding::{CheckState, Severity};
 use rce_diagnosis::checks::{CHECKS, CheckSettings};
 use rce_output::metrics::{self, ExpositionFormat};
 
-use crate::common::analyzed_replies::{analyze_replies, samples};
-use crate::common::samples::Samples;
-use crate::common::simulated_cluster::{Cluster, Link};
+use common::analyzed_replies::{analyze_replies, samples};
+use common::samples::Samples;
+use common::simulated_cluster::{Cluster, Link};
 
 /// Highest number of `rediscluster_finding` series for a cluster.
 const MAX_FINDINGS: usize = 200;

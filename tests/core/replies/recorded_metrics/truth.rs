@@ -11,10 +11,10 @@ use rce_cluster::model::migration::OpenMigration;
 use serde_json::Value;
 
 use super::poll_once;
-use crate::common::analyzed_replies::{CLUSTER, samples};
-use crate::common::captures::{State, states};
-use crate::common::naive_parser::{Files, NaiveRow};
-use crate::common::samples::Samples;
+use common::analyzed_replies::{CLUSTER, samples};
+use common::captures::{State, states};
+use common::naive_parser::{Files, NaiveRow};
+use common::samples::Samples;
 
 /// A recorded state with its result and its metrics.
 struct ExportedState {

@@ -9,7 +9,7 @@ use tokio::net::{TcpSocket, TcpStream};
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
-use crate::common::web::*;
+use common::web::*;
 
 const MAX_CONNECTIONS: usize = 32;
 const ATTACKERS: usize = 2 * MAX_CONNECTIONS;

@@ -7,7 +7,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpSocket, TcpStream};
 use tokio::time::{sleep, timeout};
 
-use crate::common::web::*;
+use common::web::*;
 
 /// A timeout that a test waits for.
 const SHORT: Duration = Duration::from_millis(400);

@@ -3,7 +3,7 @@
 use rce_polling::config::web_config::{WebConfig, read};
 use rce_polling::config::{self, ConfigErrors, Sources};
 
-use crate::common::authority::Authority;
+use common::authority::Authority;
 
 /// A directory with the files that the cases name.
 pub(crate) fn directory() -> Authority {

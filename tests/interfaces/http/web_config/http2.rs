@@ -20,10 +20,10 @@ use tokio_rustls::client::TlsStream;
 
 use super::files::{CERTIFICATE, directory, outcome};
 use super::tls::{Client, serve, write};
-use crate::common::authority::Authority;
-use crate::common::prometheus::Prometheus;
-use crate::common::real_servers::available;
-use crate::common::web::{HANGS, Server, limits, start_with_web_config};
+use common::authority::Authority;
+use common::prometheus::Prometheus;
+use common::real_servers::available;
+use common::web::{HANGS, Server, limits, start_with_web_config};
 
 pub(crate) const H2: &[u8] = b"h2";
 const HTTP1: &[u8] = b"http/1.1";

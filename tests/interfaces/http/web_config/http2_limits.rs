@@ -12,8 +12,8 @@ use tokio_rustls::client::TlsStream;
 
 use super::http2::{Connection, H2, handshake};
 use super::tls::{Client, write};
-use crate::common::authority::Authority;
-use crate::common::web::{HANGS, Server, limits, start_with_web_config};
+use common::authority::Authority;
+use common::web::{HANGS, Server, limits, start_with_web_config};
 
 /// A timeout that a test waits for.
 const SHORT: Duration = Duration::from_millis(400);

@@ -8,7 +8,7 @@ use tempfile::TempDir;
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
 
-use crate::common::web::{Server, ask, get, limits, now, result, start_with_web_config};
+use common::web::{Server, ask, get, limits, now, result, start_with_web_config};
 
 /// A web configuration file in a temporary directory.
 struct File(TempDir);

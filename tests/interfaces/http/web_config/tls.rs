@@ -15,8 +15,8 @@ use tokio::net::TcpStream;
 use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
 
-use crate::common::authority::Authority;
-use crate::common::web::{Answer, HANGS, HOUR, Server, answer, limits, start_with_web_config};
+use common::authority::Authority;
+use common::web::{Answer, HANGS, HOUR, Server, answer, limits, start_with_web_config};
 use rce_daemon::http::ConnectionLimits;
 use rce_polling::config::tls_files::crypto_provider;
 

@@ -10,10 +10,10 @@ use itertools::Itertools;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::common::notification_services::{start_mail_server, start_webhook};
-use crate::common::real_servers::{await_that, end, free_port};
-use crate::common::tools::run;
 use crate::program::export::export;
+use common::notification_services::{start_mail_server, start_webhook};
+use common::real_servers::{await_that, end, free_port};
+use common::tools::run;
 
 /// What a service has got.
 #[derive(Clone, Debug)]

@@ -8,8 +8,8 @@ use serde_json::{Value, json};
 
 use super::alertmanager::Alertmanager;
 use super::{SERVICES, convert_alert, unescape};
-use crate::common::scenario::Analyzer;
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::Analyzer;
+use common::simulated_cluster::Cluster;
 
 const EXPORTER: &str = "redis-cluster-exporter.monitoring:9122";
 

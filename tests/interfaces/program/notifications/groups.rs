@@ -4,9 +4,9 @@ use serde_json::{Value, json};
 
 use super::alertmanager::Alertmanager;
 use super::{SERVICES, start_alertmanagers, to_alert};
-use crate::common::exporter::CLUSTER;
-use crate::common::real_servers::available;
-use crate::common::tools::tool;
+use common::exporter::CLUSTER;
+use common::real_servers::available;
+use common::tools::tool;
 
 /// Changes the routes so that all alerts of a cluster and a priority share a group.
 fn group_by_cluster(config: String) -> String {

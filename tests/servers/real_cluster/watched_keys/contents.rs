@@ -1,10 +1,10 @@
 //! What is exported for each type of key, and what is not.
 
 use super::{LENGTH, PENDING, find_length, list_notes, run_with_config, start_exporter, write_config};
-use crate::common::exporter::Exporter;
-use crate::common::real_servers::{Cluster, available, server};
-use crate::common::streams::fill_stream;
-use crate::common::tools::run;
+use common::exporter::Exporter;
+use common::real_servers::{Cluster, available, server};
+use common::streams::fill_stream;
+use common::tools::run;
 
 const AGE: &str = "rediscluster_stream_group_oldest_pending_age_seconds";
 const LAG: &str = "rediscluster_stream_group_lag_entries";

@@ -1,11 +1,11 @@
 //! The reads of watched keys are no traffic of an application.
 
 use super::{LENGTH, set_slow_interval, start_exporter, write_config};
-use crate::common::exporter::Exporter;
-use crate::common::real_servers::{Cluster, available, await_that, server};
-use crate::common::samples::Samples;
-use crate::common::streams::fill_stream;
 use crate::real_cluster::denied_settings::{create_user, seed};
+use common::exporter::Exporter;
+use common::real_servers::{Cluster, available, await_that, server};
+use common::samples::Samples;
+use common::streams::fill_stream;
 
 const REQUESTS: &str = "rediscluster_node_requests_total";
 const HITS: &str = "rediscluster_node_keyspace_hits_total";

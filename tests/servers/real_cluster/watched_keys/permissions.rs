@@ -6,11 +6,11 @@ use super::{
     LENGTH, PENDING, find_length, list_notes, run_first_accepted, run_with_config, set_slow_interval,
     write_config,
 };
-use crate::common::exporter::Exporter;
-use crate::common::real_servers::{Cluster, available, cli, cli_program, server};
-use crate::common::streams::fill_stream;
-use crate::common::tools::run;
 use crate::real_cluster::denied_settings::{create_user, seed};
+use common::exporter::Exporter;
+use common::real_servers::{Cluster, available, cli, cli_program, server};
+use common::streams::fill_stream;
+use common::tools::run;
 
 const KEYS: [&str; 3] = ["orders", "a*", "it's $(x) \"y\"\n+@all"];
 

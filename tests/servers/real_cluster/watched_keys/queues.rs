@@ -5,11 +5,11 @@ use serde_json::{Value, json};
 use super::{
     LENGTH, PENDING, list_all_notes, run_first_accepted, run_with_config, start_exporter, write_config,
 };
-use crate::common::exporter::{CLUSTER, Exporter};
-use crate::common::real_servers::{Cluster, available, cli_program, server};
-use crate::common::streams::fill_stream;
-use crate::common::tools::run;
 use crate::real_cluster::denied_settings::{create_user, seed};
+use common::exporter::{CLUSTER, Exporter};
+use common::real_servers::{Cluster, available, cli_program, server};
+use common::streams::fill_stream;
+use common::tools::run;
 
 const OVERDUE: &str = "rediscluster_schedule_overdue_jobs";
 const LONG_OVERDUE: &str = "rediscluster_schedule_long_overdue_jobs";

@@ -1,10 +1,10 @@
 //! A series follows its key to another node, and is never a false 0 on the way.
 
 use super::{LENGTH, PENDING, find_length, start_exporter, write_config};
-use crate::common::exporter::Exporter;
-use crate::common::real_servers::{Cluster, available, await_that, id, server};
-use crate::common::samples::Samples;
-use crate::common::streams::fill_stream;
+use common::exporter::Exporter;
+use common::real_servers::{Cluster, available, await_that, id, server};
+use common::samples::Samples;
+use common::streams::fill_stream;
 
 /// The slot of the keys with the hash tag `{orders}`.
 const SLOT: &str = "105";

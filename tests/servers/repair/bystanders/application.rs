@@ -9,7 +9,7 @@ use std::time::Duration;
 use redis::{Cmd, Connection, RedisResult, Value, cmd};
 
 use super::Harm;
-use crate::common::real_servers::{Cluster, HANGS, await_that};
+use common::real_servers::{Cluster, HANGS, await_that};
 
 /// The hash tags of the three shards.
 const TAGS: [&str; 3] = ["b", "c", "a"];

@@ -6,8 +6,8 @@ use std::process::Command;
 
 use tempfile::TempDir;
 
-use crate::common::real_servers::{Cluster, server, set};
 use crate::repair::harness::{limit_memory, setting};
+use common::real_servers::{Cluster, server, set};
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Hardship {

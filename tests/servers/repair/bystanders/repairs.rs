@@ -1,9 +1,9 @@
 //! Each operation that talks to servers, with a situation in which it has work to do.
 
-use crate::common::real_servers::{Cluster, await_that, id, set};
 use crate::repair::harness::{Client, Operator, await_replica, count_keys, cut_link, unassign};
 use crate::repair::membership::fall_back_to_sync;
 use crate::repair::orphans::write_orphans;
+use common::real_servers::{Cluster, await_that, id, set};
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Repair {

@@ -6,8 +6,8 @@ use super::{
     ABSENCES, Change, OLD_HISTORY, START, delete, filled, fork, is_rescued, play, restart, with_history,
 };
 use crate::checks::timeline::{failed, with_keys};
-use crate::common::scenario::{analyze, commands};
-use crate::common::simulated_cluster::{Cluster, Link};
+use common::scenario::{analyze, commands};
+use common::simulated_cluster::{Cluster, Link};
 
 fn with_one_history(has_aof: bool) -> Cluster {
     filled(1, has_aof).info("m1", "master_replid", OLD_HISTORY).info("r1", "master_replid", OLD_HISTORY)

@@ -8,9 +8,9 @@ use super::{
 };
 use crate::checks::incidents::to_status;
 use crate::checks::timeline::{Timeline, failed};
-use crate::common::html_page::Page;
-use crate::common::scenario::{CheckedPoll, analyze};
-use crate::common::simulated_cluster::{Cluster, Link};
+use common::html_page::Page;
+use common::scenario::{CheckedPoll, analyze};
+use common::simulated_cluster::{Cluster, Link};
 
 const CHANGES: &str = "rdb_changes_since_last_save";
 

@@ -8,8 +8,8 @@ use rce_cluster::model::cluster_nodes::FailureFlag;
 use rce_cluster::model::errors::QueryError;
 
 use super::{later, seed, target, watch};
-use crate::common::scenario::{Analyzer, commands, evidence};
-use crate::common::simulated_cluster::{Cluster, Link};
+use common::scenario::{Analyzer, commands, evidence};
+use common::simulated_cluster::{Cluster, Link};
 
 #[test]
 fn live_primary_without_an_address_in_the_tables_of_peers_is_reported() {

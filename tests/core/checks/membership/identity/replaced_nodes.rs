@@ -7,8 +7,8 @@ use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::Member;
 
 use super::{later, member_count, replies_of, seed, target, two_clusters, watch};
-use crate::common::scenario::Analyzer;
-use crate::common::simulated_cluster::Cluster;
+use common::scenario::Analyzer;
+use common::simulated_cluster::Cluster;
 
 /// The cluster after a restart of all its pods with new addresses.
 fn at_new_addresses(cluster: &Cluster) -> Cluster {

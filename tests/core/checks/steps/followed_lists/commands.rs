@@ -9,7 +9,7 @@ use rce_operations::topology::promote::{self, Method};
 use super::polls::{find_server, read_view, to_slots};
 use super::server::{Id, NAMES, RANGES, Server};
 use super::world::World;
-use crate::common::scenario::first_operation::decide;
+use common::scenario::first_operation::decide;
 
 /// Why a command has failed.
 pub(super) enum Failure {

@@ -10,7 +10,7 @@ use super::commands::{Failure, run_plain, run_repair};
 use super::polls::{find_server, poll};
 use super::server::{Id, NAMES, Network, Process, Server};
 use super::states::Scene;
-use crate::common::scenario::first_operation::is_choice_of_copy;
+use common::scenario::first_operation::is_choice_of_copy;
 
 /// After this number of lists, the person gives up.
 const MAX_LISTS: usize = 12;

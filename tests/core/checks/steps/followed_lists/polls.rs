@@ -13,7 +13,7 @@ use rce_cluster::model::slots::SlotSet;
 
 use super::server::{Id, Link, M1, M3, NAMES, Network, Process, RANGES, Server};
 use super::world::{TICK, World};
-use crate::common::simulated_cluster::{self, Cluster, Row, START};
+use common::simulated_cluster::{self, Cluster, Row, START};
 
 /// The slot that a migration has left open.
 const OPEN_SLOT: u16 = 7;
