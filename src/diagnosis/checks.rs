@@ -36,7 +36,8 @@ pub(crate) use framework::prelude;
 pub use framework::redis_cli::guard_user_placeholder;
 pub use framework::redis_cli::{format_redis_cli, format_redis_cli_cluster};
 pub use framework::row::{
-    AlertRules, Check, CheckSettings, ExtraQuery, POLL_JITTER, RequiredReplies, Symptom, UncountedHarm,
+    AlertRules, Check, CheckSettings, ExtraQuery, POLL_JITTER, Question, RequiredReplies, Symptom,
+    UncountedHarm,
 };
 pub use framework::source::Source;
 pub use impact::find_client_delays;

@@ -7,20 +7,20 @@ use rce_output::generators::{alert_name, list_default_cells};
 use serde_json::Value;
 
 use super::blocks::{codes, replace_block, table};
-use super::questions::{QUESTIONS, Question};
+use super::questions::{SECTIONS, Section};
 use common::config_example::config_keys;
 
 /// The document with current tables.
 pub(crate) fn update(document: &str) -> String {
     let head = ["Question", "What the checks look for", "Checks with priority P1"];
-    let mut text = replace_block(document, "# Alerts", &table(head, QUESTIONS.iter().map(question_row)));
+    let mut text = replace_block(document, "# Alerts", &table(head, SECTIONS.iter().map(question_row)));
 
-    for question in &QUESTIONS {
-        let (before, section) = text.split_once(&format!("## {}", question.text)).expect(question.text);
-        let old = section.lines().find(|line| line.starts_with("<!-- checks: ")).expect(question.text);
-        let codes = Vec::from_iter(question.checks().iter().map(|check| check.code)).join(" ");
-        let section = section.replacen(old, &format!("<!-- checks: {codes} -->"), 1);
-        text = format!("{before}## {}{section}", question.text);
+    for section in &SECTIONS {
+        let (before, rest) = text.split_once(&format!("## {}", section.heading)).expect(section.heading);
+        let old = rest.lines().find(|line| line.starts_with("<!-- checks: ")).expect(section.heading);
+        let codes = Vec::from_iter(section.list_checks().iter().map(|check| check.code)).join(" ");
+        let rest = rest.replacen(old, &format!("<!-- checks: {codes} -->"), 1);
+        text = format!("{before}## {}{rest}", section.heading);
     }
     text = rce_output::generators::write_check_tables(&text, &[Default::default()]);
 
@@ -43,9 +43,9 @@ pub(crate) fn update_pages(document: &str) -> String {
     replace_block(document, "## The P1 alerts", &table(["check and runbook", "hold", "meaning"], rows))
 }
 
-fn question_row(question: &Question) -> [String; 3] {
-    let urgent = question.checks().into_iter().filter(|check| check.severity == Severity::P1);
-    [question.to_link(), question.topics.to_owned(), codes(urgent.map(|check| check.code))]
+fn question_row(section: &Section) -> [String; 3] {
+    let urgent = section.list_checks().into_iter().filter(|check| check.severity == Severity::P1);
+    [section.format_link(), section.topics.to_owned(), codes(urgent.map(|check| check.code))]
 }
 
 /// The alerts of `alerts/exporter.rules.yml`.

@@ -23,6 +23,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P1,
     hold: minutes(1),
     summary: "Address lost: nodes redirect clients to a wrong address for a live primary, so commands fail.",
+    question: Question::ApplicationsServed,
     evaluate: evaluate,
     explains: &[
         "replica_link_down",

@@ -11,6 +11,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P2,
     hold: minutes(2),
     summary: "Host name does not resolve: clients may be unable to follow redirects.",
+    question: Question::ApplicationsServed,
     evaluate: |context| CheckState::from_findings(find_unresolved(context, true)),
     inputs.without_settings: Some(SettingsUse {
         still_finds: "It finds nothing.",

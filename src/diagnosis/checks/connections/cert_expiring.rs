@@ -13,6 +13,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P3,
     hold: hours(1),
     summary: "Certificate expiring: new TLS connections will fail.",
+    question: Question::FarFromLimits,
     evaluate: |context| evaluate_certificates(context, context.limits.certificate_remaining_seconds),
     causes.is_about_own_node: true,
     limits: &["certificate_remaining_seconds"],

@@ -15,6 +15,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P2,
     hold: minutes(5),
     summary: "Connection limit almost reached: a node will soon reject new clients.",
+    question: Question::FarFromLimits,
     evaluate: evaluate,
     causes.is_about_own_node: true,
     required_replies: RequiredReplies::Nothing,

@@ -12,6 +12,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P2,
     hold: minutes(5),
     summary: "Clients rejected: a node closes their connections or refuses their reads.",
+    question: Question::ApplicationsServed,
     evaluate: |context| context.evaluate_counters(evaluate_node),
     hurts_clients: true,
     metrics: &["node_clients_evicted_total", "node_client_output_buffer_disconnections_total"],

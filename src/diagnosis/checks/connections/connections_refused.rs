@@ -28,6 +28,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P1,
     hold: seconds(30),
     summary: "New clients refused: a primary takes no new connections, and serves only those that are open.",
+    question: Question::ApplicationsServed,
     evaluate: evaluate,
     causes.is_about_own_node: true,
     explains: &["node_unreachable"],

@@ -25,6 +25,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P1,
     hold: seconds(10),
     summary: "Data lost: a shard has lost most of its keys, or writes that it had confirmed to clients.",
+    question: Question::DataSafe,
     evaluate: evaluate,
     required_replies: RequiredReplies::Nothing,
     alerting.expiry: Some(

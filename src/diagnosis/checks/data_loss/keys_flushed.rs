@@ -21,6 +21,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P2,
     hold: seconds(10),
     summary: "Keys flushed or lost: a flush has emptied a primary, or a shard that may be a cache has lost data.",
+    question: Question::DataSafe,
     evaluate: evaluate,
     steps.shares_steps_of: Some("data_lost"),
     required_replies: RequiredReplies::Nothing,

@@ -25,6 +25,7 @@ pub static CHECK: Check = check! {
     severity: Severity::P2,
     hold: minutes(30),
     summary: "Orphaned keys: a node holds keys of slots that it does not own. Clients cannot read them.",
+    question: Question::DataSafe,
     evaluate: evaluate,
     sources: &[Source::Command(CommandId::CountKeysInSlot), Source::Command(CommandId::DbSize)],
     hurts_clients: true,

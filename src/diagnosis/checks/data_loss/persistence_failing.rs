@@ -20,6 +20,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P2,
     hold: minutes(5),
     summary: "Persistence failing: a node cannot save its data and would lose it in a restart.",
+    question: Question::DataSafe,
     evaluate: |context| context.evaluate_nodes(evaluate_node).or_unknown(find_save_of_unknown_age(context)),
     sources: &[Source::Info("rdb_last_bgsave_status")],
     inputs.in_paste: Some((Reads::Info, Clearing::Always)),

@@ -25,6 +25,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P3,
     hold: seconds(0),
     summary: "Failover: a replica took over the slots of its primary.",
+    question: Question::OnePrimaryPerSlot,
     evaluate: evaluate,
     steps.shares_steps_of: Some("slots_flapping"),
     alerting.reports_planned_work: true,

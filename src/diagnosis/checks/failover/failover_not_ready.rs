@@ -17,6 +17,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P2,
     hold: minutes(5),
     summary: "No failover candidate: if the primary of a shard fails now, its slots go down or are served badly.",
+    question: Question::SurvivesNextFailure,
     evaluate: evaluate,
     required_replies: RequiredReplies::Majority,
     sources: &[Source::ReplicaInfo("master_link_status")],

@@ -19,6 +19,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P1,
     hold: seconds(15),
     summary: "Failover stalled: a primary has failed, and no replica took over its slots.",
+    question: Question::OnePrimaryPerSlot,
     evaluate: evaluate,
     explains: &["node_failed", "failover_not_ready", "replica_orphaned", "replica_link_down"],
     required_replies: RequiredReplies::Majority,

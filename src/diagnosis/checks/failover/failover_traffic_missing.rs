@@ -16,6 +16,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P2,
     hold: minutes(3),
     summary: "Traffic missing after a failover: clients do not use the new primary.",
+    question: Question::ApplicationsServed,
     evaluate: evaluate,
     inputs.extra_query: Some(ExtraQuery::RedirectedClients),
     hurts_clients: true,

@@ -18,6 +18,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P3,
     hold: hours(1),
     summary: "Single point of failure: losing one host or zone would uncover slots or lose the quorum.",
+    question: Question::SurvivesNextFailure,
     evaluate: evaluate,
     causes.is_explained_by: Some(is_explained_by),
     required_replies: RequiredReplies::Majority,

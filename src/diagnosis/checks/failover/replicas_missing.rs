@@ -28,6 +28,7 @@ pub static CHECK: Check = check! {
     severity: Severity::P2,
     hold: minutes(5),
     summary: "Replicas missing: if the primary fails, its slots may go down and data may be lost.",
+    question: Question::SurvivesNextFailure,
     evaluate: evaluate,
     explains: &["failover_not_ready"],
     required_replies: RequiredReplies::Majority,

@@ -9,6 +9,7 @@ pub static CHECK: Check = check! {
     severity: Severity::P3,
     hold: hours(1),
     summary: "Too few voting primaries: if one fails, there may be no majority for a failover.",
+    question: Question::SurvivesNextFailure,
     evaluate: evaluate,
     required_replies: RequiredReplies::Majority,
     sources: &[Source::Gossip],

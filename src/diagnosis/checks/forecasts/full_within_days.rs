@@ -11,6 +11,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P3,
     hold: hours(1),
     summary: "Limit reached within days: memory, connections, CPU time or a replication buffer will not suffice.",
+    question: Question::FarFromLimits,
     evaluate: evaluate,
     steps.shares_steps_of: Some("memory_exhaustion"),
     metrics: &["node_full_in_seconds"],

@@ -11,6 +11,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P2,
     hold: minutes(10),
     summary: "Limit reached within hours: a node will refuse writes or connections.",
+    question: Question::FarFromLimits,
     evaluate: evaluate,
     steps.shares_steps_of: Some("memory_exhaustion"),
     metrics: &["node_full_in_seconds"],

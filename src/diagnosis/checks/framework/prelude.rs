@@ -10,7 +10,7 @@ pub(in crate::checks) use super::denied_settings::SettingsUse;
 pub(in crate::checks) use super::remembered::Remembered::{NeverSeen, Seen};
 pub(in crate::checks) use super::row::check;
 pub(in crate::checks) use crate::checks::{
-    Check, Clearing, ClusterStateUse, Context, ExtraQuery, Reads, RequiredReplies, Source, Symptom,
+    Check, Clearing, ClusterStateUse, Context, ExtraQuery, Question, Reads, RequiredReplies, Source, Symptom,
     UncountedHarm,
 };
 pub(in crate::checks) use rce_cluster::model::cluster_nodes::{FailureFlag, NodeId, NodeRow, Role};

@@ -24,6 +24,19 @@ pub enum RequiredReplies {
     Majority,
 }
 
+/// A question about a cluster, whose answer is yes if all its checks are clear. `docs/reference/alerts.md` has a section for each question.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Question {
+    ApplicationsServed,
+    OnePrimaryPerSlot,
+    DataSafe,
+    SurvivesNextFailure,
+    NodesConnected,
+    RepliesFast,
+    FarFromLimits,
+    MonitoringWorks,
+}
+
 /// One check: a row of the table.
 #[derive(Debug)]
 pub struct Check {
@@ -35,6 +48,8 @@ pub struct Check {
     pub hold: Duration,
     /// What is wrong and what that means for clients: the summary of the alert. It contains no values.
     pub summary: &'static str,
+    /// The question that the check helps to answer.
+    pub question: Question,
     /// Codes of the checks that this one explains while it fires: their alerts are inhibited, and the status page folds them
     /// under this one. This holds within a shard: see [`Check::explains_in_every_shard`].
     pub explains: &'static [&'static str],
@@ -320,14 +335,14 @@ impl Check {
     }
 }
 
-/// Creates a row of the table. The first five fields are required. A nested field is set as in `alerting.reports_planned_work: true`.
+/// Creates a row of the table. The first six fields are required. A nested field is set as in `alerting.reports_planned_work: true`.
 ///
 /// By default, a check explains no other check, needs the reply of any node, and applies to all servers. The build fails if the runbook of
 /// the check is missing, or the file with the templates of its steps.
 macro_rules! check {
     (
         code: $code:literal, severity: $severity:expr, hold: $hold:expr, summary: $summary:expr,
-        evaluate: $evaluate:expr, $($($field:ident).+: $value:expr,)*
+        question: $question:expr, evaluate: $evaluate:expr, $($($field:ident).+: $value:expr,)*
     ) => {
         {
             #[allow(unused_mut, reason = "a row may have only the required fields")]
@@ -336,6 +351,7 @@ macro_rules! check {
                 severity: $severity,
                 hold: $hold,
                 summary: $summary,
+                question: $question,
                 evaluate: $evaluate,
                 runbook: concat!(
                     include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/runbooks/", $code, ".md")),

@@ -23,6 +23,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P3,
     hold: hours(6),
     summary: "Unbalanced load: one shard will reach its capacity before the others.",
+    question: Question::FarFromLimits,
     evaluate: evaluate,
     required_replies: RequiredReplies::Majority,
     alerting.min_clear_time: minutes(10),

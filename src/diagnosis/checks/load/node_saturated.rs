@@ -13,6 +13,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P2,
     hold: minutes(5),
     summary: "Saturated node: its main thread is almost always busy, so more load will make clients wait.",
+    question: Question::RepliesFast,
     evaluate: |context| evaluate_saturation(context, |_, _| true),
     causes.is_about_own_node: true,
     // `node_slow` shares the steps of this check, and needs those of `node_stalled`, too.

@@ -35,6 +35,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P2,
     hold: minutes(1),
     summary: "Slow node: clients wait for its replies.",
+    question: Question::RepliesFast,
     evaluate: evaluate,
     causes.is_about_own_node: true,
     steps.shares_steps_of: Some("node_saturated"),

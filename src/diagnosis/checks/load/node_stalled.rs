@@ -18,6 +18,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P3,
     hold: seconds(0),
     summary: "Stall: a node was blocked for seconds, and all its clients had to wait.",
+    question: Question::RepliesFast,
     evaluate: evaluate,
     causes.is_about_own_node: true,
     sources: &[Source::Command(CommandId::CommandStats)],

@@ -9,6 +9,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P1,
     hold: minutes(2),
     summary: "Overloaded shard: its primary is almost always busy, and clients wait for replies.",
+    question: Question::RepliesFast,
     evaluate: |context| evaluate_saturation(context, is_overloaded),
     causes.is_about_own_node: true,
     sources: SOURCES,

@@ -13,6 +13,7 @@ pub static CHECK: Check = check! {
     severity: Severity::P2,
     hold: minutes(5),
     summary: "Cluster not formed: its nodes serve no slots.",
+    question: Question::OnePrimaryPerSlot,
     evaluate: evaluate,
     required_replies: RequiredReplies::Nothing,
     inputs.in_paste: Some((Reads::AllSlots, Clearing::Always)),

@@ -13,6 +13,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P1,
     hold: minutes(1),
     summary: "Clusters merged: two clusters share nodes and may overwrite each other's data.",
+    question: Question::NodesConnected,
     evaluate: evaluate,
     explains: &["membership_disagrees", "nodes_unexpected", "replica_orphaned"],
     required_replies: RequiredReplies::Nothing,

@@ -21,6 +21,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P3,
     hold: hours(1),
     summary: "Ghost nodes: removed nodes are still in the node tables and may return with old data.",
+    question: Question::NodesConnected,
     evaluate: evaluate,
     sources: &[Source::Gossip],
     inputs.in_paste: Some((Reads::Rows, Clearing::Always)),

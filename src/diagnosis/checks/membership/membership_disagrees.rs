@@ -25,6 +25,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P2,
     hold: minutes(2),
     summary: "Membership differs: reachable nodes do not know the same set of nodes.",
+    question: Question::NodesConnected,
     evaluate: evaluate,
     explains: &["nodes_unexpected"],
     inputs.in_paste: Some((Reads::AllRows, Clearing::WithAllTables)),

@@ -10,6 +10,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P3,
     hold: hours(1),
     summary: "Misplaced nodes: a primary has no slots, replicas are spread unevenly, or a removed node is back.",
+    question: Question::SurvivesNextFailure,
     evaluate: evaluate,
     required_replies: RequiredReplies::Nothing,
     sources: &[Source::Gossip],

@@ -13,6 +13,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P2,
     hold: minutes(5),
     summary: "Unexpected cluster size: nodes are missing, or unknown nodes have joined.",
+    question: Question::NodesConnected,
     evaluate: evaluate,
     required_replies: RequiredReplies::Majority,
     inputs.in_paste: Some((Reads::AllRows, Clearing::Always)),

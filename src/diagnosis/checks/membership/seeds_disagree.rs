@@ -10,6 +10,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P2,
     hold: minutes(5),
     summary: "Seeds disagree: they lead to different clusters, so a restarted exporter may monitor the wrong one.",
+    question: Question::MonitoringWorks,
     evaluate: evaluate,
     required_replies: RequiredReplies::Nothing,
 };

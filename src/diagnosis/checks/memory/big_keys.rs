@@ -13,6 +13,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P3,
     hold: hours(1),
     summary: "Big keys: a node blocks while such a key is migrated or deleted.",
+    question: Question::RepliesFast,
     evaluate: evaluate,
     sources: &[Source::Section("Keysizes")],
     inputs.in_paste: Some((Reads::Info, Clearing::Always)),

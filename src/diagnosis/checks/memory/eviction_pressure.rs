@@ -30,6 +30,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P2,
     hold: minutes(15),
     summary: "Eviction pressure: a node evicts keys that clients still need.",
+    question: Question::FarFromLimits,
     evaluate: evaluate,
     causes.is_about_own_node: true,
     steps.shares_steps_of: Some("memory_exhaustion"),

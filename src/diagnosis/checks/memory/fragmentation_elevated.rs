@@ -10,6 +10,7 @@ pub static CHECK: Check = check! {
     severity: Severity::P3,
     hold: hours(1),
     summary: "Elevated fragmentation: a node uses more memory than its data needs.",
+    question: Question::FarFromLimits,
     evaluate: |context| evaluate_with_limit(context, context.limits.fragmentation_elevated_ratio),
     causes.is_about_own_node: true,
     steps.shares_steps_of: Some("fragmentation_high"),

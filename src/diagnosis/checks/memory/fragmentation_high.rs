@@ -22,6 +22,7 @@ pub static CHECK: Check = check! {
     severity: Severity::P2,
     hold: minutes(15),
     summary: "High fragmentation: a node uses far more memory than its data needs.",
+    question: Question::FarFromLimits,
     evaluate: |context| evaluate_with_limit(context, context.limits.fragmentation_ratio),
     causes.is_about_own_node: true,
     steps.has_follow_ups_as_advice: true,

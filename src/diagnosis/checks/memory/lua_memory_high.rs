@@ -11,6 +11,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P3,
     hold: minutes(15),
     summary: "High script memory: Lua scripts use memory that eviction cannot free.",
+    question: Question::FarFromLimits,
     evaluate: |context| context.evaluate_nodes(evaluate_node),
     sources: &[Source::Info("used_memory_lua")],
     inputs.in_paste: Some((Reads::Info, Clearing::Always)),

@@ -30,6 +30,7 @@ pub static CHECK: Check = check! {
     severity: Severity::P1,
     hold: minutes(5),
     summary: "Memory almost full: a node will soon refuse writes or be killed.",
+    question: Question::FarFromLimits,
     evaluate: evaluate,
     causes.is_about_own_node: true,
     explains: &["eviction_pressure"],

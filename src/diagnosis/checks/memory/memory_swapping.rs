@@ -13,6 +13,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P2,
     hold: minutes(5),
     summary: "Memory not resident: a node may be swapping, so that commands wait for the disk.",
+    question: Question::RepliesFast,
     evaluate: |context| context.evaluate_nodes(evaluate_node),
     causes.is_about_own_node: true,
     sources: &[Source::Info("mem_fragmentation_ratio"), Source::Info("used_memory_rss")],

@@ -21,6 +21,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P3,
     hold: seconds(0),
     summary: "Slow slot migration: slots have been open for too long, or their keys have stopped moving.",
+    question: Question::OnePrimaryPerSlot,
     evaluate: evaluate,
     steps.shares_steps_of: Some("migration_stalled"),
     limits: &["migration_idle_seconds", "migration_slow_seconds"],

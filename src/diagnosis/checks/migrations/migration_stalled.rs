@@ -35,6 +35,7 @@ pub static CHECK: Check = check! {
     severity: Severity::P2,
     hold: seconds(0),
     summary: "Slot migration stalled or failed: clients may not find keys of slots that were left open.",
+    question: Question::OnePrimaryPerSlot,
     evaluate: evaluate,
     explains: &["migration_slow"],
     inputs.in_paste: Some((Reads::AllRows, Clearing::WithAllTables)),

@@ -16,6 +16,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P2,
     hold: minutes(5),
     summary: "Unsafe slot migration: the target node may run out of memory.",
+    question: Question::FarFromLimits,
     evaluate: evaluate,
     limits: &["migration_target_memory_ratio", "migration_incoming_ratio"],
     metrics: &["node_memory_used_bytes", "node_memory_limit_bytes"],

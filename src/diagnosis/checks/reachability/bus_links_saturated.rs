@@ -21,6 +21,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P2,
     hold: minutes(5),
     summary: "Cluster bus saturated: messages between nodes wait in send buffers, or get lost.",
+    question: Question::NodesConnected,
     evaluate: evaluate,
     sources: &[Source::Gossip, Source::Command(CommandId::ClusterLinks)],
     inputs.without_settings: Some(SettingsUse::new(

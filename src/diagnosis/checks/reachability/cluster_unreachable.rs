@@ -22,6 +22,7 @@ pub static CHECK: Check = check! {
     severity: Severity::P1,
     hold: minutes(1),
     summary: "Cluster unreachable: no node replies to the exporter, and clients may be cut off, too.",
+    question: Question::ApplicationsServed,
     evaluate: evaluate,
     explains: &["view_incomplete", "node_unreachable", "quorum_lost", "slots_uncovered", "seeds_disagree"],
     required_replies: RequiredReplies::Nothing,

@@ -26,6 +26,7 @@ pub static CHECK: Check = check! {
     severity: Severity::P3,
     hold: minutes(30),
     summary: "High gossip rate: a node sends more cluster bus messages than a stable cluster needs.",
+    question: Question::NodesConnected,
     evaluate: |context| context.evaluate_counters(evaluate_node),
     sources: &[Source::Gossip],
     alerting.min_clear_time: minutes(10),

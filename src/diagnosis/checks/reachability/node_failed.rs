@@ -28,6 +28,7 @@ pub(crate) static CHECK: Check = check! {
     severity: Severity::P2,
     hold: minutes(1),
     summary: "Failed node: a majority flags it as FAIL, and its shard has lost redundancy.",
+    question: Question::NodesConnected,
     evaluate: evaluate,
     causes.is_about_own_node: true,
     explains: &["node_unreachable", "replicas_missing", "ghost_nodes"],

@@ -22,6 +22,7 @@ pub static CHECK: Check = check! {
     severity: Severity::P2,
     hold: minutes(2),
     summary: "Node cut off from peers: it replies to the exporter, but the cluster may fail it over.",
+    question: Question::NodesConnected,
     evaluate: evaluate,
     sources: &[Source::Gossip],
     inputs.in_paste: Some((Reads::Rows, Clearing::Always)),

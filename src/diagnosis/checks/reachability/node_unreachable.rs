@@ -33,6 +33,7 @@ pub static CHECK: Check = check! {
     severity: Severity::P2,
     hold: minutes(1),
     summary: "Unreachable node: the exporter gets no reply or no new connection, but no majority flags it as FAIL.",
+    question: Question::NodesConnected,
     evaluate: evaluate,
     causes.is_about_own_node: true,
     causes.is_explained_by: Some(is_explained_by),

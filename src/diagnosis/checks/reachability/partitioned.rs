@@ -13,6 +13,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P2,
     hold: minutes(1),
     summary: "Network partition: groups of nodes cannot reach each other, and writes may be lost.",
+    question: Question::NodesConnected,
     evaluate: evaluate,
     explains: &["node_suspected", "slot_maps_disagree"],
     sources: &[Source::Gossip],

@@ -21,6 +21,7 @@ pub static CHECK: Check = check! {
     severity: Severity::P1,
     hold: seconds(15),
     summary: "Quorum lost: too few voting primaries reach each other, so no failover can happen.",
+    question: Question::SurvivesNextFailure,
     evaluate: evaluate,
     explains: &["failover_stalled", "view_incomplete", "partitioned", "commands_refused", "node_unreachable"],
     required_replies: RequiredReplies::Nothing,

@@ -24,6 +24,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P2,
     hold: minutes(2),
     summary: "Incomplete view: the exporter cannot query enough nodes, so problems may go unnoticed.",
+    question: Question::MonitoringWorks,
     evaluate: evaluate,
     required_replies: RequiredReplies::Nothing,
     metrics: &["nodes_reachable", "node_ask_error"],

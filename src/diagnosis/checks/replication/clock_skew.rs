@@ -20,6 +20,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P3,
     hold: minutes(10),
     summary: "Clock skew: keys may expire early or late after a failover.",
+    question: Question::DataSafe,
     evaluate: evaluate,
     sources: &[Source::Info("server_time_usec")],
     limits: &["clock_skew_seconds"],

@@ -33,6 +33,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P2,
     hold: minutes(2),
     summary: "Replication link down: a replica gets no new data from its primary.",
+    question: Question::SurvivesNextFailure,
     evaluate: evaluate,
     causes.is_about_own_node: true,
     explains: &["replication_lag", "replication_lag_critical", "replicas_missing", "failover_not_ready"],

@@ -15,6 +15,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P2,
     hold: minutes(5),
     summary: "Orphaned replica: its primary is gone, failed or in another cluster, so it protects no slots.",
+    question: Question::SurvivesNextFailure,
     evaluate: |context| context.evaluate_nodes(evaluate_node),
     causes.is_about_own_node: true,
     explains: &["replica_link_down"],

@@ -30,6 +30,7 @@ pub static CHECK: Check = check! {
     severity: Severity::P2,
     hold: minutes(1),
     summary: "Replication lag: reads from a replica are stale, and a failover would lose writes.",
+    question: Question::DataSafe,
     evaluate: evaluate,
     causes.is_about_own_node: true,
     steps.shares_steps_of: Some("node_saturated"),

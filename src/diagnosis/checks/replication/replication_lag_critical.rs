@@ -26,6 +26,7 @@ pub static CHECK: Check = check! {
     severity: Severity::P2,
     hold: minutes(1),
     summary: "Critical replication lag: if the link breaks, a replica needs a full sync.",
+    question: Question::DataSafe,
     evaluate: |context| evaluate_lags(context, |member, replica| evaluate_replica(context, member, replica)),
     causes.is_about_own_node: true,
     explains: &["replication_lag"],

@@ -32,6 +32,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P2,
     hold: seconds(0),
     summary: "Repeated full syncs: the replicas of a shard are rarely ready for a failover.",
+    question: Question::SurvivesNextFailure,
     evaluate: evaluate,
     steps.shares_steps_of: Some("slots_flapping"),
     sources: &[Source::Info("sync_full")],

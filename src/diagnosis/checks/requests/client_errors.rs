@@ -12,6 +12,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P3,
     hold: minutes(30),
     summary: "Client errors: some client keeps sending requests or logins that fail.",
+    question: Question::ApplicationsServed,
     evaluate: |context| context.evaluate_counters(evaluate_node).or_unknown(find_unjudged_errors(context)),
     sources: &[Source::Info("total_error_replies")],
     steps.shares_steps_of: Some("requests_failing"),

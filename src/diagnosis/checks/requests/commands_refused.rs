@@ -32,6 +32,7 @@ pub static CHECK: Check = check! {
     severity: Severity::P1,
     hold: minutes(1),
     summary: "Commands refused: a node refuses writes or all commands, or about half of its requests fail.",
+    question: Question::ApplicationsServed,
     evaluate: evaluate,
     causes.is_about_own_node: true,
     explains: &["requests_failing"],

@@ -17,6 +17,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P2,
     hold: minutes(5),
     summary: "Redirect storm: clients send many commands to the wrong node and need a second round trip.",
+    question: Question::RepliesFast,
     evaluate: |context| context.evaluate_counters(evaluate_node),
     causes.is_about_own_node: true,
     sources: &[Source::Info("total_error_replies")],

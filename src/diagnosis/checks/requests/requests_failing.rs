@@ -27,6 +27,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P2,
     hold: minutes(2),
     summary: "Failing requests: applications get errors, or fewer requests succeed than expected.",
+    question: Question::ApplicationsServed,
     evaluate: evaluate,
     causes.is_about_own_node: true,
     sources: &[Source::Info("total_error_replies")],

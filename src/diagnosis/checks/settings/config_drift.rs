@@ -33,6 +33,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P2,
     hold: minutes(10),
     summary: "Configuration drift: nodes differ in a safety setting, so a failover may change behaviour.",
+    question: Question::SurvivesNextFailure,
     evaluate: |context| evaluate(context).or_unknown(find_disabled_config(context)),
     sources: &[Source::Command(CommandId::ConfigGet)],
     inputs.without_settings: Some(SettingsUse::new(

@@ -44,6 +44,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P3,
     hold: minutes(10),
     summary: "Risky settings: a failure will cost more time or data than necessary.",
+    question: Question::SurvivesNextFailure,
     evaluate: |context| evaluate(context).or_unknown(find_unknown(context)),
     sources: &[Source::Command(CommandId::ConfigGet)],
     inputs.without_settings: Some(SettingsUse::new(

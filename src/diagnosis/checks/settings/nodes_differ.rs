@@ -19,6 +19,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P3,
     hold: minutes(15),
     summary: "Nodes differ in functions, modules, users or client settings: requests may fail after a failover.",
+    question: Question::SurvivesNextFailure,
     evaluate: evaluate,
     sources: &[Source::Info("number_of_libraries")],
     inputs.extra_query: Some(ExtraQuery::UserNames),

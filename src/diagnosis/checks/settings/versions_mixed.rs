@@ -12,6 +12,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P3,
     hold: hours(24),
     summary: "Mixed versions: some commands work on some shards only, and a failover may break replication.",
+    question: Question::SurvivesNextFailure,
     evaluate: evaluate,
     sources: &[Source::Info("redis_version")],
     inputs.in_paste: Some((Reads::SeveralInfos, Clearing::Always)),

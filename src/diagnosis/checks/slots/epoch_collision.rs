@@ -10,6 +10,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P2,
     hold: minutes(2),
     summary: "Epoch collision: two primaries have the same epoch, so neither wins if both claim a slot.",
+    question: Question::OnePrimaryPerSlot,
     evaluate: evaluate,
     sources: &[Source::Gossip],
     inputs.in_paste: Some((Reads::Rows, Clearing::Always)),

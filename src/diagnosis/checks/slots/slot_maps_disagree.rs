@@ -27,6 +27,7 @@ pub static CHECK: Check = check! {
     severity: Severity::P2,
     hold: minutes(2),
     summary: "Different slot maps: some nodes redirect clients to the wrong owner.",
+    question: Question::OnePrimaryPerSlot,
     evaluate: evaluate,
     explains: &["epoch_collision"],
     inputs.in_paste: Some((Reads::AllSlots, Clearing::WithAllTables)),

@@ -26,6 +26,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P1,
     hold: seconds(0),
     summary: "Flapping slots: commands on the same slots fail again and again, each time for seconds.",
+    question: Question::ApplicationsServed,
     evaluate: evaluate,
     explains: &["slots_interrupted", "node_stalled"],
     steps.shares_steps_of: Some("node_stalled"),

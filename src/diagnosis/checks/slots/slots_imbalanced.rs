@@ -11,6 +11,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P3,
     hold: hours(6),
     summary: "Unbalanced slots: one primary owns many more slots than the others.",
+    question: Question::FarFromLimits,
     evaluate: evaluate,
     required_replies: RequiredReplies::Majority,
     inputs.in_paste: Some((Reads::AllSlots, Clearing::Always)),

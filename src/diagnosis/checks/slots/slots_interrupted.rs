@@ -12,6 +12,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P2,
     hold: seconds(0),
     summary: "Interrupted slots: commands on the same slots have failed for some seconds, several times in an hour.",
+    question: Question::ApplicationsServed,
     evaluate: evaluate,
     hurts_clients: true,
     steps.shares_steps_of: Some("slots_flapping"),

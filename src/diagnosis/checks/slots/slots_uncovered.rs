@@ -38,6 +38,7 @@ pub static CHECK: Check = check! {
     severity: Severity::P1,
     hold: seconds(30),
     summary: "Uncovered slots: no live node serves them, and commands on their keys fail.",
+    question: Question::OnePrimaryPerSlot,
     evaluate: evaluate,
     explains: &[
         "failover_stalled",

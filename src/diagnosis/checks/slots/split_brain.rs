@@ -19,6 +19,7 @@ pub static CHECK: Check = check! {
     severity: Severity::P1,
     hold: seconds(10),
     summary: "Split brain: two primaries claim the same slots, and the writes to one will be lost.",
+    question: Question::OnePrimaryPerSlot,
     evaluate: evaluate,
     explains: &[
         "partitioned",
