@@ -33,7 +33,8 @@ test-core: ## test parsers, checks and metrics without servers; ONLY=WORD select
 test-release: ## run the short forms of campaigns, managed services, fuzzing, soak and chaos, and the longest other tests
 	@scripts/test release
 
-program = $(or $(PROGRAM),$(or $(CARGO_TARGET_DIR),target)/release/redis-cluster-exporter)
+target_dir = $(or $(CARGO_TARGET_DIR),target)
+program = $(or $(PROGRAM),$(target_dir)/release/redis-cluster-exporter)
 
 test-image: $(if $(PROGRAM),,build) ## run the image and the Compose file with podman, from a fault to a page; needs root or sudo
 	@tests/installed/run image $(program)
@@ -83,8 +84,11 @@ compare-results: ## compare all results of the scenarios in the commit OLD=main 
 fmt: ## format the code
 	$(CARGO) fmt --all
 
-docs: ## regenerate documents and golden files; check the diff before you commit it
-	UPDATE=1 $(CARGO) test --locked --features demo --test core --test documents --test interfaces -- --test-threads 1 _up_to_date
+# With `--workspace`, which `cargo run` lacks, the libraries get the features of the tests and are built only once.
+docs: ## write the generated files, and then the golden files; check the diff before you commit it
+	$(CARGO) build --locked --workspace --example generate
+	$(target_dir)/debug/examples/generate
+	UPDATE=1 $(CARGO) test --locked --features demo --test core --test interfaces -- --test-threads 1 _up_to_date
 
 long: ## start a long run: RUN=campaign, soak, witness, fuzz, …; without RUN: list them
 	@CARGO="$(CARGO)" scripts/long "$(RUN)" $(ARGS)

@@ -1,4 +1,4 @@
-# Generated from tests/documents/alert_rules/promtool.rs by `make docs`. Do not edit.
+# Generated from generate/alerts/health_tests.rs by `make docs`. Do not edit.
 rule_files: [../health.rules.yml]
 evaluation_interval: 1m
 tests:

@@ -1,31 +1,30 @@
-//! Generates alert rules, Alertmanager's configuration and templates, dashboards and ACL rules from the tables of checks, services and
-//! commands, so that no fact is written twice.
+//! Generates what the commands `export`, `checks` and `access` write: Alertmanager's configuration and templates, the tables of the checks,
+//! and ACL rules. The crate in `generate/` makes the committed files, also with these functions.
 
-mod alert_expressions;
-mod alert_rules;
 mod alertmanager_config;
-mod annotations;
 mod check_table;
-mod dashboards;
+mod dashboard_links;
 mod notification_templates;
-mod operator_config;
 mod receivers;
 
 use std::sync::Arc;
 use std::time::Duration;
 
-pub use alert_rules::{alert_name, health_rules};
-pub use alertmanager_config::{TEMPLATES_FILE, alertmanager_example, configure_alertmanager};
-pub use annotations::add_dashboard_links;
-pub use check_table::{insert_configured_values, list_default_cells, write_check_tables};
-pub use dashboards::generate_dashboards;
-pub use notification_templates::notification_templates;
-pub use operator_config::operator_config;
-pub use receivers::{EMAIL, OPSGENIE, ReceiverChoice, Receivers};
+pub use alertmanager_config::{TEMPLATES_FILE, configure_alertmanager, format_routing};
+pub use check_table::{ClusterValues, insert_configured_values, list_check_cells, write_check_tables};
+pub use dashboard_links::{DASHBOARD_PATH, add_dashboard_links};
+pub use notification_templates::{list_templates, notification_templates};
+pub use receivers::{EMAIL, INTEGRATIONS, Integration, OPSGENIE, ReceiverChoice, Receivers};
 
 use rce_cluster::commands::{COMMANDS, CommandId};
 use rce_cluster::model::shell_quote::quote_for_shell;
 use rce_cluster::model::watched_keys::permissions::ACL_SUPPORT;
+use rce_diagnosis::checks::Check;
+
+/// The name of a check's alert: `RedisClusterSplitBrain`.
+pub fn alert_name(check: &Check) -> String {
+    format!("RedisCluster{}", to_pascal_case(check.code))
+}
 
 /// Formats a duration like Prometheus: `30s`, `1m30s`, `6h`.
 pub fn format_duration(duration: Duration) -> String {
@@ -35,7 +34,7 @@ pub fn format_duration(duration: Duration) -> String {
 }
 
 /// Turns `split_brain` into `SplitBrain`.
-fn to_pascal_case(name: &str) -> String {
+pub fn to_pascal_case(name: &str) -> String {
     let words = name.split('_').filter_map(|word| word.split_at_checked(1));
     words.map(|(first, rest)| first.to_uppercase() + rest).collect()
 }

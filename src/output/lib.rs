@@ -1,4 +1,4 @@
-//! Writes the results as metrics, pages, JSON and text, and generates the alert rules and dashboards.
+//! Writes the results as metrics, pages, JSON and text, and generates Alertmanager's configuration and the ACL rules.
 
 pub mod generators;
 pub mod metrics;

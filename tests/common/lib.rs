@@ -18,7 +18,6 @@ pub mod authority;
 pub mod browser;
 pub mod captures;
 pub mod client;
-pub mod config_example;
 pub mod dns_server;
 pub mod exporter;
 pub mod fake_cluster;

@@ -6,7 +6,6 @@
 mod inhibited_ends;
 pub(crate) mod inhibition;
 mod owners;
-pub(crate) mod promtool;
 mod templates;
 mod timelines;
 
@@ -16,34 +15,12 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::LazyLock;
 
-use common::golden::golden;
 use common::real_servers::available;
 use rce_diagnosis::checks::{CHECKS, Check};
 use rce_output::generators::{self, alert_name};
 use serde_json::Value;
 
-/// Path and text of all generated files.
-fn generated_files() -> [(&'static str, String); 5] {
-    [
-        ("alerts/health.rules.yml", generators::health_rules()),
-        ("alerts/tests/health.test.yml", promtool::health_tests()),
-        ("alerts/alertmanager.example.yml", generators::alertmanager_example()),
-        ("alerts/notifications.tmpl", generators::notification_templates()),
-        ("alerts/chart-routes.json", generators::operator_config().unwrap()),
-    ]
-}
-
-/// Writes the generated files under `UPDATE=1`, before any test reads them.
-static WRITTEN: LazyLock<()> = LazyLock::new(|| {
-    if std::env::var("UPDATE").is_ok_and(|update| update == "1") {
-        for (path, text) in generated_files() {
-            golden(path, &text);
-        }
-    }
-});
-
 fn root() -> &'static Path {
-    LazyLock::force(&WRITTEN);
     Path::new(env!("CARGO_MANIFEST_DIR"))
 }
 
@@ -180,16 +157,6 @@ fn rules_need_nothing_that_some_rulers_lack() {
         assert_eq!(group["interval"].as_str(), (group["name"] == "redis-cluster-p1").then_some("15s"));
         for word in ["\"record\"", "keep_firing_for", "sortByLabel"] {
             assert!(!group.to_string().contains(word), "{}: {word}", group["name"]);
-        }
-    }
-}
-
-#[test]
-fn generated_alert_files_are_up_to_date() {
-    LazyLock::force(&WRITTEN);
-    if std::env::var("UPDATE").is_err() {
-        for (path, text) in generated_files() {
-            golden(path, &text);
         }
     }
 }

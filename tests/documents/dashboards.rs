@@ -17,27 +17,18 @@ mod several_exporters;
 mod two_rates;
 mod zoom;
 
-use common::golden::golden;
 use file::{Dashboard, Panel, all_dashboards};
-use rce_output::generators::generate_dashboards;
 
 /// Fails with all problems at once.
 fn assert_no_problems(problems: &[String]) {
     assert!(problems.is_empty(), "\n{}", problems.join("\n"));
 }
 
-#[test]
-fn files_are_up_to_date() {
-    for (name, text) in generate_dashboards() {
-        golden(&file::path(name), &text);
-    }
-}
-
 /// `kubectl apply` repeats a `ConfigMap` as JSON in an annotation of at most 256 KiB, with six bytes for each of `<`, `>` and `&`.
 #[test]
 fn files_fit_into_a_config_map() {
-    for (name, text) in generate_dashboards() {
-        let escaped = serde_json::Value::from(text).to_string();
+    for name in file::NAMES {
+        let escaped = serde_json::Value::from(file::read(name)).to_string();
         let size = escaped.len() + 5 * escaped.matches(['<', '>', '&']).count();
         assert!(size < 254 * 1024, "{name}: {size} bytes");
     }

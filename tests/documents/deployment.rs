@@ -7,7 +7,6 @@ mod chart;
 mod chart_alerting;
 mod chart_persistence;
 mod chart_scrapes;
-mod chart_values;
 mod compose;
 mod kubernetes;
 mod operator;

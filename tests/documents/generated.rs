@@ -1,61 +1,30 @@
-//! Generated tables of the documents are up to date.
-//!
-//! `UPDATE=1` writes the tables. The text around them is written by hand.
+//! The generated files are those that `make docs` would write, and what is generated from the configuration and the command line works.
 
-pub(crate) mod alerts;
-pub(crate) mod blocks;
-pub(crate) mod configuration;
-pub(crate) mod metrics;
-pub(crate) mod permissions;
-pub(crate) mod questions;
-
-use std::fs;
-use std::path::Path;
-
-use common::golden::golden;
 use common::tools::run;
-use rce_diagnosis::advice::host_actions::ACTION_KINDS;
-use rce_diagnosis::checks::NOTE_CODES;
+use rce_generate::config_example::config_keys;
+use rce_polling::config::{self, PREFIX, Sources};
 
 #[test]
-fn generated_tables_are_up_to_date() {
-    for (name, update) in [
-        ("reference/alerts", alerts::update as fn(&str) -> String),
-        ("reference/commands", configuration::update_commands),
-        ("reference/configuration", configuration::update),
-        ("reference/metrics", metrics::update),
-        ("reference/redis-acl", permissions::update),
-        ("reference/watched-keys", permissions::update_watched_keys),
-        ("get-started", permissions::update_first_steps),
-        ("what-pages-you", alerts::update_pages),
-    ] {
-        let path = format!("docs/{name}.md");
-        let text = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(&path)).unwrap();
-        golden(&path, &update(&text));
+fn generated_files_match_their_sources() {
+    let outdated = rce_generate::list_outdated_files().unwrap();
+
+    let paths = Vec::from_iter(outdated.iter().map(|file| &file.path));
+    assert!(paths.is_empty(), "run `make docs`, and read the diff of {paths:?}");
+}
+
+/// Loads a configuration for each variable of the tables. Some settings need others next to them; only the name counts here.
+#[test]
+fn every_environment_variable_is_known() {
+    for key in config_keys() {
+        let Some(variable) = key.variable() else { continue };
+        let seeds = format!("{PREFIX}CLUSTER__SEEDS");
+        let environment = [(seeds, "127.0.0.1:1".to_owned()), (variable.clone(), key.plain_value())].into();
+
+        let errors = config::load(&Sources { environment, ..Sources::default() }).err();
+        let errors = errors.map(|errors| errors.to_string()).unwrap_or_default();
+
+        assert!(!errors.contains("unknown"), "{variable}: {errors}");
     }
-}
-
-#[test]
-fn table_of_actions_is_up_to_date() {
-    let rows = ACTION_KINDS
-        .iter()
-        .map(|it| [blocks::codes([it.name]), it.meaning.to_owned(), it.in_kubernetes.to_owned()]);
-    let table = blocks::table(["action", "what to do", "in Kubernetes"], rows);
-
-    let page = include_str!("../../src/diagnosis/advice/procedures.steps.md");
-    let updated = blocks::replace_block(page, "## Actions on a host", &table);
-    golden("src/diagnosis/advice/procedures.steps.md", &updated);
-}
-
-#[test]
-fn notes_of_the_schema_are_up_to_date() {
-    const PATH: &str = "docs/openapi.yaml";
-    const START: &str = "note: { enum: [";
-    let schema = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(PATH)).unwrap();
-    let (before, rest) = schema.split_once(START).unwrap();
-    let (_, after) = rest.split_once(']').unwrap();
-
-    golden(PATH, &format!("{before}{START}{}]{after}", NOTE_CODES.join(", ")));
 }
 
 #[test]

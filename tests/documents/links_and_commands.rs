@@ -9,9 +9,9 @@ use std::fs;
 use std::process::Command;
 
 use commands::command_problem;
-use common::config_example::config_keys;
 use common::real_servers::available;
 use rce_cluster::model::errors::QueryError;
+use rce_generate::config_example::config_keys;
 use rce_polling::config::{self, PREFIX, Sources};
 use reader::{Document, absolute, all_documents, files_below};
 
@@ -111,8 +111,18 @@ fn named_key(code: &str) -> Option<String> {
 
 #[test]
 fn files_of_the_repository_exist() {
-    const DIRECTORIES: [&str; 9] =
-        ["alerts/", "benches/", "dashboards/", "deploy/", "docs/", "fuzz/", "scripts/", "src/", "tests/"];
+    const DIRECTORIES: [&str; 10] = [
+        "alerts/",
+        "benches/",
+        "dashboards/",
+        "deploy/",
+        "docs/",
+        "fuzz/",
+        "generate/",
+        "scripts/",
+        "src/",
+        "tests/",
+    ];
 
     assert_no_problems(&problems_of(|document| {
         let is_path = |code: &&String| {
@@ -224,7 +234,7 @@ fn prometheus_examples_are_valid() {
 #[test]
 fn documents_named_in_other_files_exist() {
     let mut problems = Vec::new();
-    for dir in ["alerts", "benches", "deploy", "docs", "mixin", "scripts", "src", "tests"] {
+    for dir in ["alerts", "benches", "deploy", "docs", "generate", "mixin", "scripts", "src", "tests"] {
         for path in files_below(&absolute(dir)) {
             let Ok(text) = fs::read_to_string(&path) else { continue };
             let words =

@@ -1,152 +1,24 @@
-//! The way from redis_exporter: recording rules with its metric names, and the tables of the migration guide. Both are
-//! generated, and on a real cluster the recorded values are those of redis_exporter.
-
-pub(crate) mod counterparts;
+//! The way from redis_exporter: the recording rules with its metric names are valid, and on a real cluster they record the values of
+//! redis_exporter.
 
 use std::collections::BTreeSet;
-use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
 use common::exporter::Exporter;
-use common::golden::golden;
 use common::prometheus::{Prometheus, get};
 use common::real_servers::{Cluster, available, await_that, end, free_port};
 use common::streams::fill_stream;
 use common::tools::run;
-use counterparts::{ALERTS, METRICS, Metric, OTHER_METRICS};
 use itertools::Itertools;
-use rce_diagnosis::checks::CHECKS;
-use rce_output::generators::alert_name;
+use rce_generate::migration::{METRICS, OTHER_METRICS, RULES_PATH, generate_rules, list_scraped_families};
 use rce_output::metrics;
-use rce_polling::config::Poll;
 use serde_json::{Value, json};
-
-const RULES: &str = "alerts/migration/redis-exporter.rules.yml";
-const GUIDE: &str = "docs/reference/redis-exporter.md";
-
-/// The names in a real scrape of redis_exporter. The head of the file tells how it was made.
-const SCRAPED_FAMILIES: &str = include_str!("../data/redis-exporter-families.txt");
 
 /// The mixin of redis_exporter records this ratio from two other metrics, so no scrape has it.
 const MIXIN_RATIO: &str = "redis_memory_fragmentation_ratio";
 
 /// A key of the first shard.
 const STREAM: &str = "orders:{b}";
-
-const RULES_HEAD: &str = "\
-# Records metrics of redis-cluster-exporter under the names of redis_exporter, so that existing dashboards and alerts go on
-# working. `make docs` generates this file. Load it when Prometheus no longer scrapes redis_exporter for these clusters;
-# otherwise sums would count each node twice.
-#
-# The label `instance` is the address of the node. Values of the whole cluster have none.
-# `redis-cluster-exporter export DIR --job NAME` writes this file with the labels that your queries select by.
-groups:
-  - name: redis-exporter-names
-    interval: 15s
-    rules:
-";
-
-impl Metric {
-    fn is_of_nodes(&self) -> bool {
-        self.query.contains("rediscluster_node_") && !self.query.contains("without (redis_node)")
-    }
-
-    /// One series per node or cluster, also if several exporters monitor it.
-    fn expression(&self) -> String {
-        let node = self.is_of_nodes().then_some(&["instance", "$1", "redis_node", "(.+)"]);
-        let mut names = vec!["redis_cluster"];
-        let mut query = self.query.to_owned();
-
-        if node.is_some() {
-            // Only `instance` tells the series of two exporters apart, and it is replaced next.
-            query = format!("max without (instance) ({query})");
-        }
-
-        for label in node.into_iter().chain(self.labels) {
-            names.push(label[0]);
-            query = format!("label_replace({query}, \"{}\")", label.join("\", \""));
-        }
-
-        names.extend(self.kept_labels);
-        format!("max by ({}) ({query})", names.iter().dedup().join(", "))
-    }
-}
-
-fn rules() -> String {
-    let mut text = RULES_HEAD.to_owned();
-    let mut commands = format!(
-        "  # As often as the exporter reads them (poll.slow_interval): irate() of a value that is recorded twice is 0.\n  \
-         - name: redis-exporter-names-of-commands\n    interval: {}s\n    rules:\n",
-        Poll::default().slow_interval.as_secs()
-    );
-
-    for metric in &METRICS {
-        let group = if metric.query.contains("_node_command_") { &mut commands } else { &mut text };
-        *group += &format!("      - record: {}\n        expr: {}\n", metric.name, metric.expression());
-    }
-    text + &commands
-}
-
-fn list_scraped_families() -> Vec<&'static str> {
-    SCRAPED_FAMILIES.lines().filter(|line| !line.starts_with('#')).collect()
-}
-
-/// The tables at the end of the guide.
-fn tables() -> String {
-    let scraped = list_scraped_families();
-    let (recorded, mut missing): (Vec<&str>, Vec<&str>) =
-        scraped.iter().partition(|name| METRICS.iter().any(|metric| metric.name == **name));
-    missing.retain(|name| OTHER_METRICS.iter().all(|(other, ..)| other != name));
-
-    let mut text = format!(
-        "## Metrics\n\nA [scrape of redis_exporter](../../tests/data/redis-exporter-families.txt) had {} metric families. The\n\
-         [recording rules](../../{RULES}) provide {} of them under their old names.\n\
-         Each rule shows the new metric from which the old metric is computed. The metrics in this table have no rule, because the\n\
-         new metric has a different meaning. Change your queries to the new metric.\n\n\
-         | old metric (redis_exporter) | new metric | difference |\n|---|---|---|\n",
-        scraped.len(),
-        recorded.len()
-    );
-    for (name, query, difference) in OTHER_METRICS {
-        text += &format!("| `{name}` | `{query}` | {difference} |\n");
-    }
-
-    text += &format!(
-        "\n### Metrics without a rule\n\nA panel or an alert that uses one of these {} families gets no data.\n\n```text\n{}\n```\n",
-        missing.len(),
-        missing.join("\n")
-    );
-
-    text += "\n## Alerts\n\nThe table lists alerts that are often used with redis_exporter, and the alerts of redis-cluster-exporter\n\
-             that replace them.\n\n\
-             | old alert | its condition | new alerts | difference |\n|---|---|---|---|\n";
-    for (name, condition, codes, difference) in ALERTS {
-        let alerts = codes.iter().map(|code| {
-            let check = CHECKS
-                .into_iter()
-                .find(|check| check.code == *code)
-                .unwrap_or_else(|| panic!("no check {code}"));
-            format!("[{}](../runbooks/{code}.md)", alert_name(check))
-        });
-
-        let alerts = alerts.collect::<Vec<_>>().join(", ");
-        text += &format!("| {name} | `{condition}` | {alerts} | {difference} |\n");
-    }
-    text
-}
-
-#[test]
-fn recording_rules_are_up_to_date() {
-    golden(RULES, &rules());
-}
-
-#[test]
-fn tables_of_the_guide_are_up_to_date() {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(GUIDE);
-    let guide = std::fs::read_to_string(path).unwrap();
-    let (before, _) = guide.split_once("## Metrics\n").expect("a section Metrics");
-    golden(GUIDE, &format!("{before}{}", tables()));
-}
 
 #[test]
 fn queries_use_exported_metrics() {
@@ -175,7 +47,7 @@ fn promtool_accepts_the_recording_rules() {
         return;
     }
 
-    run("promtool", &["check", "rules", "--lint=all", "--lint-fatal", RULES]);
+    run("promtool", &["check", "rules", "--lint=all", "--lint-fatal", RULES_PATH]);
 }
 
 #[test]
@@ -316,7 +188,7 @@ fn recorded_values_are_those_of_redis_exporter() {
     let exporter = Exporter::with_file_and(&yaml, &["--poll.interval", "1s", "--poll.timeout", "900ms"]);
     let prometheus = Prometheus::with_rules(
         &[("ours", &exporter.address)],
-        &rules().replace("interval: 15s", "interval: 1s").replace("interval: 30s", "interval: 1s"),
+        &generate_rules().replace("interval: 15s", "interval: 1s").replace("interval: 30s", "interval: 1s"),
     );
 
     let nodes = [(primary, "role=\"master\""), (replica, "role=\"slave\"")];

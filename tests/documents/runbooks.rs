@@ -1,22 +1,17 @@
 //! Runbooks: each check has a short one, and templates of steps for each situation that it can find. A real cluster
 //! accepts the commands. That each finding has complete steps is tested by `common/scenario.rs`.
-//!
-//! `UPDATE=1` renews the line with severity, `for` and summary from the table of checks.
 
 use std::collections::BTreeSet;
-use std::fmt::Write as _;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
-use std::time::Duration;
 
-use common::golden::golden;
 use common::real_servers::{Cluster, available, cli_program, server};
 use common::recommended_commands::CHANGING;
 use rce_cluster::model::finding::Severity;
 use rce_cluster::model::finding::situation::NO_SITUATION;
 use rce_diagnosis::advice::{AT_THE_END, PROCEDURES_PAGE};
-use rce_diagnosis::checks::{CHECKS, Check};
+use rce_diagnosis::checks::CHECKS;
 
 /// The suite `findings` of `make follower`.
 const FINDING_SCENARIOS: &str = include_str!("../witness/findings.txt");
@@ -52,29 +47,6 @@ fn absolute(path: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join(path)
 }
 
-fn format_duration(hold: Duration) -> String {
-    match hold.as_secs() {
-        s @ 0..60 => format!("{s}s"),
-        s @ 60..3600 => format!("{}m", s / 60),
-        s => format!("{}h", s / 3600),
-    }
-}
-
-/// Replaces the first line below the title by the one from the table.
-fn with_header(text: &str, check: &Check) -> String {
-    let head =
-        format!("{} · hold {} · {}", check.severity.as_str(), format_duration(check.hold), check.summary);
-
-    let mut out = format!("# {}\n", check.code);
-    let mut is_done = false;
-    for line in text.lines().skip(1) {
-        let is_head = !is_done && !line.is_empty();
-        writeln!(out, "{}", if is_head { &head } else { line }).unwrap();
-        is_done |= is_head;
-    }
-    out
-}
-
 #[test]
 fn there_is_exactly_one_runbook_for_each_check() {
     let files = fs::read_dir(absolute("docs/runbooks")).unwrap().map(|entry| entry.unwrap().file_name());
@@ -83,14 +55,6 @@ fn there_is_exactly_one_runbook_for_each_check() {
     let codes: BTreeSet<String> = names.map(|name| format!("{name}.md")).collect();
 
     assert_eq!(files, codes);
-}
-
-#[test]
-fn headers_are_up_to_date() {
-    for check in CHECKS {
-        let text = fs::read_to_string(absolute(&path(check.code))).unwrap();
-        golden(&path(check.code), &with_header(&text, check));
-    }
 }
 
 #[test]

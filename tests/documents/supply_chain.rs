@@ -26,7 +26,7 @@ fn every_library_comes_from_the_registry() {
     let is_workspace_crate =
         |name: &str| name.strip_prefix("rce_").is_some_and(|folder| absolute("src").join(folder).is_dir());
     own.retain(|name| !is_workspace_crate(name));
-    assert_eq!(own, ["common", env!("CARGO_PKG_NAME")]);
+    assert_eq!(own, ["common", "rce_generate", env!("CARGO_PKG_NAME")]);
 }
 
 /// Cargo resets `strip` for a package that has settings of its own.

@@ -2,24 +2,11 @@
 
 use std::path::Path;
 
-use super::alert_rules::alert_name;
-use super::format_duration;
 use super::receivers::Receivers;
+use super::{alert_name, format_duration};
 use rce_cluster::model::finding::Severity;
 use rce_diagnosis::checks::{CHECKS, Check, find_check};
 use rce_diagnosis::problems::inhibition::{compares_nodes, find_group_interval};
-
-const EXAMPLE_HEADER: &str = "\
-# Example configuration of Alertmanager. It routes by priority: P1 pages at once, P2 must be seen within the hour, P3 is a
-# ticket.
-#
-# `redis-cluster-exporter export DIR --receiver slack` writes this file with receivers that show the finding and its steps.
-# For webhooks, replace the URLs; the rest works unchanged.
-#
-# Every alert has the labels priority, severity and redis_cluster (alerts about the exporter may lack redis_cluster), and the
-# annotations summary, description and runbook_url. Alerts about a cluster also have status_url, and the labels redis_owner
-# and redis_environment if the cluster has the keys owner and environment.
-";
 
 /// The file with the templates, relative to the configuration.
 pub const TEMPLATES_FILE: &str = "templates/redis-cluster.tmpl";
@@ -82,19 +69,14 @@ receivers:
   - name: default
 ";
 
-/// The receivers in the order of the priorities: name, purpose, and the webhook of the example.
-const RECEIVERS: [(&str, &str, &str); 3] = [
-    ("pager", "Wakes somebody up: a pager service, a phone.", "http://pager.example/p1"),
-    (
-        "within-the-hour",
-        "Seen by somebody on duty within the hour: a chat room, a pager with low urgency.",
-        "http://chat.example/p2",
-    ),
+/// The receivers in the order of the priorities, each with its name and its purpose.
+const RECEIVERS: [(&str, &str); 3] = [
+    ("pager", "Wakes somebody up: a pager service, a phone."),
+    ("within-the-hour", "Seen by somebody on duty within the hour: a chat room, a pager with low urgency."),
     (
         "ticket",
         "A ticket queue. It gets tickets at any time: an alert that ends before business hours, such as a failover at night, would\n  \
          # otherwise never be seen.",
-        "http://tickets.example/p3",
     ),
 ];
 
@@ -121,22 +103,19 @@ const EXPORTER_INHIBIT_RULES: &str = "\
     equal: [redis_cluster, ENVIRONMENT]
 ";
 
-/// The example configuration of Alertmanager: `alerts/alertmanager.example.yml`.
-pub fn alertmanager_example() -> String {
-    let webhooks = RECEIVERS.map(|(.., url)| format!("    webhook_configs:\n      - url: {url}\n"));
-    format!("{EXAMPLE_HEADER}{}{}{}", format_routes(), format_receivers(webhooks), format_inhibit_rules())
-}
-
 /// The configuration for these receivers, whose secrets are files in `secrets`. Alertmanager needs an absolute path for them.
 pub fn configure_alertmanager(receivers: &Receivers, secrets: &Path, has_dashboard: bool) -> String {
-    let routes = format_routes();
     let configs = Severity::ALL.map(|priority| receivers.format_configs(priority, secrets, has_dashboard));
     format!(
         "# Configuration of Alertmanager. It routes by priority: P1 pages at once, P2 must be seen within the hour, P3 is a ticket.\n\
-         templates: [templates/*.tmpl]\n\n{routes}{}{}",
-        format_receivers(configs),
-        format_inhibit_rules()
+         templates: [templates/*.tmpl]\n\n{}",
+        format_routing(configs)
     )
+}
+
+/// Formats the routes, the receivers and the inhibition rules. `configs` has the lines of the receiver for each priority, from P1 to P3.
+pub fn format_routing(configs: [String; 3]) -> String {
+    [format_routes(), format_receivers(configs), format_inhibit_rules()].concat()
 }
 
 fn format_routes() -> String {
@@ -175,7 +154,7 @@ fn format_routes() -> String {
 fn format_receivers(configs: [String; 3]) -> String {
     let receivers = RECEIVERS.iter().zip(configs);
     receivers
-        .map(|((name, purpose, _), config)| format!("  # {purpose}\n  - name: {name}\n{config}"))
+        .map(|((name, purpose), config)| format!("  # {purpose}\n  - name: {name}\n{config}"))
         .chain([EMPTY_RECEIVER.to_owned()])
         .collect()
 }

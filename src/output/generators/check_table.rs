@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use itertools::Itertools;
 
-use super::alert_rules::alert_name;
+use super::alert_name;
 use rce_analysis::poll_result::AnalysisSettings;
 use rce_cluster::model::formats::join_first;
 use rce_cluster::model::grouping::group_by;
@@ -20,13 +20,13 @@ const TABLE_START: &str = "<!-- checks: ";
 const TABLE_END: &str = "<!-- end: checks -->";
 
 /// What the configuration of one cluster sets for the checks.
-struct ClusterValues<'a> {
+pub struct ClusterValues<'a> {
     settings: &'a AnalysisSettings,
     limits: BTreeMap<String, String>,
 }
 
 impl<'a> ClusterValues<'a> {
-    fn new(settings: &'a AnalysisSettings) -> Self {
+    pub fn new(settings: &'a AnalysisSettings) -> Self {
         Self { settings, limits: settings.limits.format_values(&settings.expect) }
     }
 
@@ -58,7 +58,8 @@ fn format_values(check: &Check, key: &str, clusters: &[ClusterValues<'_>]) -> St
     escape_markdown(&values.join(" or ")).replace(r"\[\]", "[]")
 }
 
-fn list_cells(check: &Check, clusters: &[ClusterValues<'_>]) -> [String; 5] {
+/// The row of a check with the values of these clusters: alert, priority, hold, meaning and thresholds.
+pub fn list_check_cells(check: &Check, clusters: &[ClusterValues<'_>]) -> [String; 5] {
     let values = |key| format_values(check, key, clusters);
     let hold = values("hold");
 
@@ -69,11 +70,6 @@ fn list_cells(check: &Check, clusters: &[ClusterValues<'_>]) -> [String; 5] {
         check.summary.to_owned(),
         check.limits.iter().map(|key| format!("`{key}` {}", values(key)).trim_end().to_owned()).join(", "),
     ]
-}
-
-/// The row of a check without a configuration: alert, priority, hold, meaning and thresholds.
-pub fn list_default_cells(check: &Check) -> [String; 5] {
-    list_cells(check, &[ClusterValues::new(&AnalysisSettings::default())])
 }
 
 /// Writes each marked table of the reference, with the values of these clusters.
@@ -88,7 +84,7 @@ pub fn write_check_tables(reference: &str, clusters: &[AnalysisSettings]) -> Str
 
         text += "\n| Alert and runbook | Priority | Hold | Meaning | Thresholds |\n|---|---|---|---|---|\n";
         for check in codes.split(' ').filter_map(|code| CHECKS.iter().find(|check| check.code == code)) {
-            text += &format!("| {} |\n", list_cells(check, &clusters).join(" | "));
+            text += &format!("| {} |\n", list_check_cells(check, &clusters).join(" | "));
         }
         text.extend(["\n", lines.find(|line| *line == TABLE_END).unwrap_or_default(), "\n"]);
     }

@@ -226,8 +226,8 @@ fn format_text(format: &Format) -> String {
         .replace("LINKS", links.trim_end())
 }
 
-/// The name of each template, without [`PREFIX`], and its text.
-pub(super) fn list_templates() -> Vec<(&'static str, String)> {
+/// The name of each template, without `PREFIX`, and its text.
+pub fn list_templates() -> Vec<(&'static str, String)> {
     let titles = TITLES.map(|(name, escape)| (name, format_title(escape)));
     let mut templates = Vec::from(titles);
     templates.extend(TEXTS.iter().map(|format| (format.name, format_text(format))));

@@ -14,9 +14,9 @@ pub struct Integration {
     /// The name of the service in `--receiver`, and in the values of the chart.
     pub name: &'static str,
     /// The key of the service in a receiver: first in Alertmanager's configuration, then in an AlertmanagerConfig.
-    pub(super) keys: [&'static str; 2],
+    pub keys: [&'static str; 2],
     /// The field for the secret: first in Alertmanager's configuration, then in an AlertmanagerConfig.
-    pub(super) secret_fields: [&'static str; 2],
+    pub secret_fields: [&'static str; 2],
     /// The file with the secret, and its key in a Secret of Kubernetes.
     pub secret_file: &'static str,
     /// What `secret_file` must contain, as a part of a sentence.
@@ -28,7 +28,7 @@ pub struct Integration {
 pub const EMAIL: &str = "email";
 pub const OPSGENIE: &str = "opsgenie";
 
-pub(crate) static INTEGRATIONS: [Integration; 6] = [
+pub static INTEGRATIONS: [Integration; 6] = [
     Integration {
         name: "slack",
         keys: ["slack_configs", "slackConfigs"],
@@ -102,11 +102,7 @@ update_alerts: true",
 
 impl Integration {
     /// The fields that do not depend on the user, as YAML. `write_template` gets the name of a template, and returns the value.
-    pub(super) fn format_fields(
-        &self,
-        has_dashboard: bool,
-        write_template: impl Fn(&str) -> String,
-    ) -> String {
+    pub fn format_fields(&self, has_dashboard: bool, write_template: impl Fn(&str) -> String) -> String {
         let link = |annotation: &str| {
             format!("'{{{{ (index (or .Alerts.Firing .Alerts.Resolved) 0).Annotations.{annotation} }}}}'")
         };

@@ -12,7 +12,7 @@ use serde_json::{Value as Json, json};
 
 use super::{read, read_json, released};
 use common::authority::Authority;
-use common::config_example::config_keys;
+use rce_generate::config_example::config_keys;
 
 /// A copy of a version's configuration files, with the certificates that they name.
 pub(super) fn directory_with_certificates(version: &Path) -> Authority {

@@ -1,10 +1,12 @@
 //! Reads the generated dashboards.
 
+use std::fs;
 use std::iter::once;
 use std::sync::LazyLock;
 
-use rce_output::generators::generate_dashboards;
 use serde_json::Value;
+
+use crate::links_and_commands::reader::absolute;
 
 /// One of `dashboards/*.json`.
 pub(crate) struct Dashboard {
@@ -14,11 +16,12 @@ pub(crate) struct Dashboard {
     pub(crate) json: Value,
 }
 
-/// All dashboards. Another test compares them with their files.
+/// The file names of the dashboards, without their ending.
+pub(crate) const NAMES: [&str; 3] = ["fleet", "cluster", "node"];
+
 pub(crate) fn all_dashboards() -> &'static [Dashboard] {
     static ALL: LazyLock<[Dashboard; 3]> = LazyLock::new(|| {
-        generate_dashboards()
-            .map(|(name, text)| Dashboard { name, json: serde_json::from_str(&text).unwrap() })
+        NAMES.map(|name| Dashboard { name, json: serde_json::from_str(&read(name)).unwrap() })
     });
     &*ALL
 }
@@ -138,6 +141,11 @@ pub(crate) fn list(value: &Value) -> &[Value] {
 /// A text; empty for any other value.
 pub(crate) fn text(value: &Value) -> &str {
     value.as_str().unwrap_or_default()
+}
+
+/// Reads the file of a dashboard.
+pub(crate) fn read(name: &str) -> String {
+    fs::read_to_string(absolute(path(name))).unwrap()
 }
 
 /// Path of a dashboard's file in the repository.

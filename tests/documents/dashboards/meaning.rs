@@ -13,7 +13,7 @@ use serde_json::Value;
 
 use super::file::{Dashboard, Panel, list, text};
 use super::promql::{Query, Selector};
-use common::config_example::config_keys;
+use rce_generate::config_example::config_keys;
 
 /// Metrics that Prometheus adds, with their labels.
 const PROMETHEUS_METRICS: [(&str, &[&str]); 2] =

@@ -3,38 +3,18 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 
-use rce_output::generators;
 use rce_polling::config::{self, Secret, Sources};
-use serde_json::{Value, json};
+use serde_json::Value;
 
-use super::{absolute, as_text, at, files, list, text, yaml};
-use common::golden::golden;
+use super::{absolute, as_text, at, files, list, yaml};
 
 pub(super) const BASE: &str = "deploy/kubernetes/base";
 const SHARDED: &str = "deploy/kubernetes/sharded";
 pub(super) const PROMETHEUS_RULE: &str = "alerts/prometheusrule.json";
 
-/// The rule files of `alerts/` as one PrometheusRule. kustomize, the Helm chart and the mixin read it.
-fn prometheus_rule() -> Value {
-    let rules = [generators::health_rules(), text("alerts/exporter.rules.yml")];
-    let groups = rules.iter().flat_map(|rules| {
-        let rules: Value = serde_saphyr::from_str(rules).unwrap();
-        list(&rules["groups"]).to_vec()
-    });
-
-    json!({
-        "apiVersion": "monitoring.coreos.com/v1",
-        "kind": "PrometheusRule",
-        "metadata": { "name": "redis-cluster-exporter" },
-        "spec": { "groups": groups.collect::<Vec<_>>() },
-    })
-}
-
+/// The PrometheusRule is made from two rule files. That of the migration is loaded only by those who need it.
 #[test]
-fn prometheus_rule_is_up_to_date() {
-    golden(PROMETHEUS_RULE, &format!("{:#}\n", prometheus_rule()));
-
-    // There is no third rule file. That of the migration is loaded only by those who need it.
+fn no_rule_file_is_missing_in_the_prometheus_rule() {
     let is_rule_file = |path: &&String| path.ends_with(".rules.yml") && !path.contains("/migration/");
     assert_eq!(files("alerts").iter().filter(is_rule_file).count(), 2);
 }

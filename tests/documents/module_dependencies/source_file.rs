@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 
 use proc_macro2::{Delimiter, TokenStream, TokenTree};
 
-/// The code of one file that is a part of the program.
+/// The code of one file of the program or the generator.
 pub(super) struct SourceFile {
     /// Such as `src/cluster/parse/info.rs`.
     pub(super) name: String,
@@ -126,7 +126,7 @@ fn remove_comments_and_tests(tokens: TokenStream) -> Vec<TokenTree> {
     kept
 }
 
-/// All files in `src`, except those that have only tests.
+/// All files in `src` and `generate`, except those that have only tests.
 pub(super) fn read_sources() -> &'static [SourceFile] {
     static SOURCES: LazyLock<Vec<SourceFile>> = LazyLock::new(parse_sources);
     &SOURCES
@@ -135,7 +135,8 @@ pub(super) fn read_sources() -> &'static [SourceFile] {
 fn parse_sources() -> Vec<SourceFile> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let mut files = Vec::new();
-    for path in list_files(&root.join("src")).into_iter().filter(|path| !path.ends_with("tests.rs")) {
+    let paths = [list_files(&root.join("src")), list_files(&root.join("generate"))].concat();
+    for path in paths.into_iter().filter(|path| !path.ends_with("tests.rs")) {
         let name = path.strip_prefix(root).unwrap().to_string_lossy();
         files.push(SourceFile::parse(&name, &fs::read_to_string(&path).unwrap()));
     }

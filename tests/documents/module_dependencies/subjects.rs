@@ -138,9 +138,8 @@ fn only_checks_quote_the_codes_of_checks() {
         let is_in_subject = strip_module(&file.module, CHECKS_MODULE).len() > 1;
         // The reasons of `ok-to-stop` have codes of their own.
         let has_reasons = file.name.starts_with("src/analysis/maintenance/ok_to_stop");
-        let links_to_runbooks = file.name.starts_with("src/output/generators/dashboards/");
         let quotes_code = file.texts.iter().any(|(_, text)| is_code(text));
-        quotes_code && !is_in_subject && !has_reasons && !links_to_runbooks
+        quotes_code && !is_in_subject && !has_reasons
     });
 
     // A metric and two kinds of events, which are logged, have the same names as checks.

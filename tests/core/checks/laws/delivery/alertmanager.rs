@@ -4,7 +4,8 @@ use std::sync::LazyLock;
 
 use rce_analysis::alerts::Alert;
 use rce_diagnosis::checks::CHECKS;
-use rce_output::generators::{alert_name, alertmanager_example};
+use rce_generate::alerts::generate_alertmanager_example;
+use rce_output::generators::alert_name;
 use serde_json::Value;
 
 struct InhibitRule {
@@ -27,7 +28,7 @@ pub(super) struct Labels<'a> {
 }
 
 static RULES: LazyLock<Vec<InhibitRule>> = LazyLock::new(|| {
-    let config: Value = serde_saphyr::from_str(&alertmanager_example()).unwrap();
+    let config: Value = serde_saphyr::from_str(&generate_alertmanager_example()).unwrap();
 
     let mut rules = Vec::new();
     for rule in config["inhibit_rules"].as_array().unwrap() {

@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use itertools::Itertools;
 
-use super::format_duration;
 use rce_cluster::model::finding::Severity;
 use rce_diagnosis::checks::{AlertRules, CHECKS, Check};
 use rce_diagnosis::problems::inhibition::{MAX_INHERITED_AGE, list_inhibiting_checks};
+use rce_output::generators::format_duration;
 
 /// The labels by which the alerts of a cluster are routed.
 const CLUSTER_LABELS: &str = "redis_cluster,redis_owner,redis_environment";

@@ -1,10 +1,10 @@
-//! Writes `alerts/tests/health.test.yml`: every alert of a check fires with its labels and texts, and ends.
+//! Generates `alerts/tests/health.test.yml`: every alert of a check fires with its labels and texts, and ends.
 
 use rce_diagnosis::checks::CHECKS;
 use rce_output::generators::alert_name;
 
 /// The tests in promtool's format.
-pub(crate) fn health_tests() -> String {
+pub(crate) fn generate_health_tests() -> String {
     let mut series = String::new();
     let mut cases = String::new();
 
@@ -32,7 +32,7 @@ pub(crate) fn health_tests() -> String {
     }
 
     format!(
-        "# Generated from tests/documents/alert_rules/promtool.rs by `make docs`. Do not edit.
+        "# Generated from generate/alerts/health_tests.rs by `make docs`. Do not edit.
 rule_files: [../health.rules.yml]
 evaluation_interval: 1m
 tests:

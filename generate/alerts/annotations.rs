@@ -2,8 +2,8 @@
 //!
 //! They must stay short: the PrometheusRule repeats them for each alert, and `kubectl apply` limits it to 256 KiB.
 
-use super::format_duration;
 use rce_diagnosis::problems::inhibition::MAX_INHERITED_AGE;
+use rce_output::generators::format_duration;
 
 /// The annotations that all alerts share. If the ruler cannot run queries in templates, the description is a fixed text. That text only
 /// points to the status page, because no repair is safe in every situation. All annotations take the `first` result of their query, so
@@ -63,25 +63,8 @@ const EXPORTER_URL: &str = "\
               or last_over_time(rediscluster_up{redis_cluster=%[1]q}[10m])` $labels.redis_cluster $labels.check) }}
               {{- or (first . | label `exporter_url`) (first . | label `instance` | print `http://`) }}{{ end }}";
 
-/// The dashboard of an alert, below the address of Grafana.
-pub(super) const DASHBOARD_PATH: &str = "/d/rediscluster-{{ with $labels.redis_cluster }}cluster?var-redis_cluster=\
-    {{ urlquery . | reReplaceAll `[+]` `%20` }}{{ else }}fleet{{ end }}";
-
 /// The headline of an alert with the label `together`.
 const TOGETHER: &str = "Many clusters are unreachable at once: the exporter's own network may be the cause.";
-
-/// Gives each alert in a file of rules the annotation `dashboard_url`. `grafana_url` must contain no quotes and no braces, because it
-/// is not escaped.
-pub fn add_dashboard_links(rules: &str, grafana_url: &str) -> String {
-    let mut text = String::new();
-    for line in rules.split_inclusive('\n') {
-        if let Some((indentation, _)) = line.split_once("runbook_url: ") {
-            text += &format!("{indentation}dashboard_url: '{grafana_url}{DASHBOARD_PATH}'\n");
-        }
-        text += line;
-    }
-    text
-}
 
 /// Formats the annotations that alerts share. With `follows_shard_alias`, they also look for the alert's text under the alias of its
 /// shard.

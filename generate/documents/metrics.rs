@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use anyhow::{Context, Result};
 use rce_cluster::model::time::{MonotonicTime, WallClock};
 use rce_output::metrics::{METRIC_GROUPS, Metric, MetricKind, SeriesSet};
 use rce_polling::exporter_metrics::{ExporterMetrics, LastReload};
@@ -14,13 +15,13 @@ const HEAD: [&str; 5] = ["Metric", "Type", "Set", "Labels", "Meaning"];
 const COMMON_LABELS: [&str; 2] = ["redis_cluster", "redis_node"];
 
 /// The document with current tables.
-pub(crate) fn update(document: &str) -> String {
+pub(crate) fn update_reference(document: &str) -> Result<String> {
     let mut text = document.to_owned();
     for (title, rows) in METRIC_GROUPS {
-        text = replace_block(&text, &format!("## {title}"), &table(HEAD, rows.iter().map(row)));
+        text = replace_block(&text, &format!("## {title}"), &table(HEAD, rows.iter().map(row)))?;
     }
 
-    replace_block(&text, "## The exporter itself", &own_metrics())
+    replace_block(&text, "## The exporter itself", &table(HEAD, list_own_metrics()?))
 }
 
 fn row(metric: &Metric) -> [String; 5] {
@@ -39,35 +40,35 @@ fn name_set(metric: &str) -> String {
     if SeriesSet::Rules.contains(metric) { "rules" } else { "other" }.to_owned()
 }
 
-/// The metrics of the exporter itself, as it exposes them.
-fn own_metrics() -> String {
+/// The rows for the metrics of the exporter itself, which are read from a scrape.
+fn list_own_metrics() -> Result<Vec<[String; 5]>> {
     let metrics = ExporterMetrics::new(["c".into()], MonotonicTime::default());
     metrics.count_request("/", 200);
     metrics.set_web_config_reload(&Arc::new(LastReload::new(MonotonicTime::default())));
 
     // The number of tasks exists only within a runtime.
-    let runtime = tokio::runtime::Builder::new_current_thread().build().expect("a runtime");
+    let runtime = tokio::runtime::Builder::new_current_thread().build()?;
     let text = runtime.block_on(async { metrics.encode(None, WallClock::default()) });
 
-    let rows = text.split("# HELP ").skip(1).map(|family| {
-        let mut lines = family.lines();
-        let (_, help) = lines.next().and_then(|line| line.split_once(' ')).expect("a help text");
-        let mut lines = lines.skip_while(|line| !line.starts_with("# TYPE "));
-        let kind = lines.next().and_then(|line| line.rsplit_once(' ')).expect("a type").1;
-        let kind = if kind == "info" { "gauge" } else { kind };
+    let families = text.split("# HELP ").skip(1);
+    families
+        .map(|family| {
+            parse_family(family).with_context(|| format!("found no help, type or sample in {family}"))
+        })
+        .collect()
+}
 
-        let sample = lines.find(|line| !line.starts_with('#')).expect("a sample");
-        let series = sample.rsplit_once(' ').expect("a value").0;
-        let (name, labels) = series.split_once('{').unwrap_or((series, ""));
-        let labels = labels.split(',').filter_map(|pair| Some(pair.split_once('=')?.0));
+/// Makes a row from the lines of one metric in a scrape. `family` begins after `# HELP `.
+fn parse_family(family: &str) -> Option<[String; 5]> {
+    let mut lines = family.lines();
+    let (_, help) = lines.next()?.split_once(' ')?;
+    let (_, kind) = lines.find(|line| line.starts_with("# TYPE "))?.rsplit_once(' ')?;
+    let kind = if kind == "info" { "gauge" } else { kind };
 
-        [
-            format!("`{name}`"),
-            kind.to_owned(),
-            name_set(name),
-            codes(labels),
-            help.trim_end_matches('.').to_owned(),
-        ]
-    });
-    table(HEAD, rows)
+    let (series, _) = lines.find(|line| !line.starts_with('#'))?.rsplit_once(' ')?;
+    let (name, labels) = series.split_once('{').unwrap_or((series, ""));
+    let labels = labels.split(',').filter_map(|pair| Some(pair.split_once('=')?.0));
+
+    let help = help.trim_end_matches('.').to_owned();
+    Some([format!("`{name}`"), kind.to_owned(), name_set(name), codes(labels), help])
 }

@@ -4,10 +4,8 @@
 
 use serde_json::{Map, Value, json};
 
-use super::alertmanager_config::alertmanager_example;
-use super::annotations::DASHBOARD_PATH;
-use super::notification_templates::list_templates;
-use super::receivers::{INTEGRATIONS, Integration};
+use super::alertmanager_example::generate_alertmanager_example;
+use rce_output::generators::{DASHBOARD_PATH, INTEGRATIONS, Integration, list_templates, to_pascal_case};
 
 /// The Alertmanager keys whose name in the Prometheus Operator is not simply their camel case, each with that name.
 const RENAMED: [(&str, &str); 3] = [
@@ -20,8 +18,8 @@ const RENAMED: [(&str, &str); 3] = [
 ///
 /// # Errors
 /// The example configuration, or the fields of a service, are not valid YAML.
-pub fn operator_config() -> anyhow::Result<String> {
-    let example = convert_object(serde_saphyr::from_str(&alertmanager_example())?);
+pub(crate) fn generate_operator_config() -> anyhow::Result<String> {
+    let example = convert_object(serde_saphyr::from_str(&generate_alertmanager_example())?);
     let mut route = example["route"].clone();
     // The route must match only this exporter's alerts, because other alerts of the namespace can have a label `priority`, too.
     route["matchers"] = json!([convert_matcher("alertname=~\"RedisCluster.+\"")]);
@@ -64,7 +62,7 @@ fn convert_key(key: &str) -> String {
         return (*renamed).to_owned();
     }
     let (first, rest) = key.split_once('_').unwrap_or((key, ""));
-    first.to_owned() + &super::to_pascal_case(rest)
+    first.to_owned() + &to_pascal_case(rest)
 }
 
 fn convert_value(key: &str, value: Value) -> Value {

@@ -1,13 +1,13 @@
 //! Tables of `docs/reference/configuration.md`: the keys with their flags and environment variables. And the table
 //! of `docs/reference/commands.md`.
 
+use anyhow::{Result, ensure};
 use clap::{Arg, ArgAction, Command, CommandFactory};
 use rce_cluster::model::log_message::LOG_MESSAGES;
 use rce_daemon::cli::Cli;
-use rce_polling::config::{self, PREFIX, Sources};
 
 use super::blocks::{replace_block, table};
-use common::config_example::{ConfigKey, config_keys};
+use crate::config_example::{ConfigKey, config_keys};
 
 /// Headings, each with the beginning of the keys below it.
 const SECTIONS: [(&str, &str); 7] = [
@@ -24,7 +24,7 @@ const SECTIONS: [(&str, &str); 7] = [
 const LIMITS: &str = "defaults.limits.";
 
 /// The document with current tables.
-pub(crate) fn update(document: &str) -> String {
+pub(crate) fn update_reference(document: &str) -> Result<String> {
     let keys = config_keys();
     let flags = flags();
 
@@ -32,11 +32,11 @@ pub(crate) fn update(document: &str) -> String {
     for (heading, prefix) in SECTIONS {
         let is_here = |key: &&ConfigKey| key.path.starts_with(prefix) && !key.path.starts_with(LIMITS);
         let rows = keys.iter().filter(is_here).map(|key| row(key, prefix, &flags));
-        text = replace_block(&text, heading, &table(["Key", "Default", "Meaning"], rows));
+        text = replace_block(&text, heading, &table(["Key", "Default", "Meaning"], rows))?;
     }
 
     for flag in flags {
-        assert!(text.contains(&format!("`--{flag}")), "the text must mention --{flag}, which sets no key");
+        ensure!(text.contains(&format!("`--{flag}")), "the text must mention --{flag}, which sets no key");
     }
 
     let messages = LOG_MESSAGES.iter().map(|(name, meaning)| [format!("`{name}`"), (*meaning).to_owned()]);
@@ -44,7 +44,7 @@ pub(crate) fn update(document: &str) -> String {
 }
 
 /// The page of the commands with a current table.
-pub(crate) fn update_commands(document: &str) -> String {
+pub(crate) fn update_commands(document: &str) -> Result<String> {
     let program = Cli::command();
     let commands =
         program.get_subcommands().flat_map(|command| command_rows("", command)).collect::<Vec<_>>();
@@ -62,7 +62,7 @@ fn row(key: &ConfigKey, prefix: &str, flags: &[String]) -> [String; 3] {
         first += &format!("<br>`--{flag}`");
     }
 
-    let checks: Vec<&str> = key.checks.clone();
+    let checks = &key.checks;
     let mut meaning = if checks.is_empty() { String::new() } else { format!("`{}`: ", checks.join("`, `")) };
     meaning += first_sentence(&key.meaning);
     if let Some(variable) = key.variable() {
@@ -115,19 +115,4 @@ fn command_rows(parent: &str, command: &Command) -> Vec<[String; 2]> {
     let about = command.get_long_about().or(command.get_about()).map(ToString::to_string);
     let about = about.unwrap_or_default().replace("\n\n", ". ");
     vec![[format!("`{name}{arguments}`{flags}"), about]]
-}
-
-/// Loads a configuration for each variable of the tables. Some settings need others next to them; only the name counts here.
-#[test]
-fn every_environment_variable_is_known() {
-    for key in config_keys() {
-        let Some(variable) = key.variable() else { continue };
-        let seeds = format!("{PREFIX}CLUSTER__SEEDS");
-        let environment = [(seeds, "127.0.0.1:1".to_owned()), (variable.clone(), key.plain_value())].into();
-
-        let errors = config::load(&Sources { environment, ..Sources::default() }).err();
-        let errors = errors.map(|errors| errors.to_string()).unwrap_or_default();
-
-        assert!(!errors.contains("unknown"), "{variable}: {errors}");
-    }
 }

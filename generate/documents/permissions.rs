@@ -1,5 +1,6 @@
 //! Generated parts of `docs/reference/redis-acl.md`: the ACL commands for each server version, and the table of all commands.
 
+use anyhow::{Context, Result};
 use rce_cluster::commands::{COMMANDS, Command, Frequency, Need};
 use rce_cluster::model::watched_keys::key_commands::KeyCommand;
 use rce_diagnosis::checks::CHECKS;
@@ -8,16 +9,16 @@ use rce_output::generators::{ACL_SERVERS, acl_line, acl_line_without_settings};
 use super::blocks::{replace_block, table};
 
 /// The document with current ACL commands and table.
-pub(crate) fn update(document: &str) -> String {
-    let mut text = replace_block(document, "## Create the user on all nodes at once", &shell_commands());
+pub(crate) fn update_reference(document: &str) -> Result<String> {
+    let mut text = replace_block(document, "## Create the user on all nodes at once", &shell_commands()?)?;
 
     for (servers, since) in ACL_SERVERS {
         let block = format!("```\n{}\n```", acl_line(since));
-        text = replace_block(&text, &format!("### {servers}"), &block);
+        text = replace_block(&text, &format!("### {servers}"), &block)?;
     }
     for (servers, since) in ACL_SERVERS {
         let block = format!("```\n{}\n```", acl_line_without_settings(since));
-        text = replace_block(&text, &format!("### {servers}, without CONFIG GET"), &block);
+        text = replace_block(&text, &format!("### {servers}, without CONFIG GET"), &block)?;
     }
 
     let mut costs = Vec::new();
@@ -28,14 +29,14 @@ pub(crate) fn update(document: &str) -> String {
     }
     costs.sort();
     let costs = table(["Check", "Still finds", "When its result is unknown"], costs);
-    text = replace_block(&text, "## Without CONFIG GET", &costs);
+    text = replace_block(&text, "## Without CONFIG GET", &costs)?;
 
     let head = ["Command", "Needed", "Sent", "Servers", "ACL rule", "Without it", "Label `probe`"];
     replace_block(&text, "## All commands", &table(head, COMMANDS.iter().map(row)))
 }
 
 /// The page about watched keys with the current table of their commands.
-pub(crate) fn update_watched_keys(document: &str) -> String {
+pub(crate) fn update_watched_keys(document: &str) -> Result<String> {
     let rows = KeyCommand::ALL
         .map(KeyCommand::definition)
         .map(|row| [row.words.join(" "), format!("`+{}`", row.name), row.if_refused.to_owned()]);
@@ -43,18 +44,18 @@ pub(crate) fn update_watched_keys(document: &str) -> String {
 }
 
 /// The first page of the manual with a current command. Its reader has the password in a file.
-pub(crate) fn update_first_steps(document: &str) -> String {
-    let commands = shell_commands().replacen('\n', "\nMONITOR_PASSWORD=$(cat password)\n", 1);
+pub(crate) fn update_first_steps(document: &str) -> Result<String> {
+    let commands = shell_commands()?.replacen('\n', "\nMONITOR_PASSWORD=$(cat password)\n", 1);
     replace_block(document, "### Add the user to all nodes", &commands)
 }
 
 /// Creates the user with `redis-cli --cluster call`. That takes words that begin with a minus for its own options, so the rules
 /// start from `reset` instead of `-@all`. The shell refuses the command while the password is empty. Each rule of a newer server has a
 /// call of its own, because a server refuses a whole call with a command that it does not have.
-fn shell_commands() -> String {
+fn shell_commands() -> Result<String> {
     let (_, redis_7_0) = ACL_SERVERS[1];
     let line = acl_line(redis_7_0);
-    let (_, rules) = line.split_once(" -@all ").expect("rules after -@all");
+    let (_, rules) = line.split_once(" -@all ").context("the ACL command has no rules after -@all")?;
 
     let quote = |rule: &str| if rule.contains('|') { format!("'{rule}'") } else { rule.to_owned() };
     let [.., (_, newest)] = ACL_SERVERS;
@@ -65,7 +66,7 @@ fn shell_commands() -> String {
     let rules: Vec<String> = rules.split(' ').map(quote).collect();
     let rules: Vec<String> = rules.chunks(7).map(|rules| rules.join(" ")).collect();
 
-    format!(
+    Ok(format!(
         "```sh\n\
          redis-cli --cluster call 10.0.0.1:6379 ACL SETUSER monitor reset on \">${{MONITOR_PASSWORD:?}}\" resetchannels \\\n  {}\n\
          for rule in {}; do  # older servers refuse these\n  \
@@ -74,7 +75,7 @@ fn shell_commands() -> String {
          redis-cli --cluster call 10.0.0.1:6379 CONFIG REWRITE  # or ACL SAVE, if the servers have an aclfile\n```",
         rules.join(" \\\n  "),
         newer.join(" ")
-    )
+    ))
 }
 
 fn row(command: &Command) -> [String; 7] {

@@ -1,7 +1,7 @@
 //! Reads `config.example.yaml`: the keys, their defaults, and the comments that explain them.
 
 use rce_diagnosis::checks::CHECKS;
-use rce_polling::config::PREFIX;
+use rce_polling::config::{EXAMPLE, PREFIX};
 
 /// One key of the configuration.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -40,7 +40,7 @@ pub fn config_keys() -> Vec<ConfigKey> {
     // The sections around the current line, each with its indentation.
     let mut sections: Vec<(usize, String)> = Vec::new();
 
-    for line in include_str!("../../config.example.yaml").lines() {
+    for line in EXAMPLE.lines() {
         let text = line.trim();
         if let Some(words) = text.strip_prefix("# ") {
             comment.push(words);
@@ -88,15 +88,21 @@ fn split_checks(comment: &str) -> (Vec<&'static str>, String) {
     }
 }
 
-#[test]
-fn reads_keys_with_sections_defaults_and_checks() {
-    let keys = config_keys();
-    let find = |path: &str| keys.iter().find(|key| key.path == path).unwrap_or_else(|| panic!("no {path}"));
+#[cfg(test)]
+mod tests {
+    use super::*;
 
-    assert_eq!(find("poll.interval").default.as_deref(), Some("5s"));
-    assert_eq!(find("clusters.seeds").default.as_deref(), Some(r#"["127.0.0.1:6379"]"#));
-    assert_eq!(find("defaults.tls.ca_file").example.as_deref(), Some("ca.pem"));
-    assert_eq!(find("defaults.limits.node_response_seconds").checks, ["node_slow", "node_stalled"]);
-    assert_eq!(find("defaults.limits.fragmentation_bytes").checks.len(), 2);
-    assert!(find("log.format").meaning.starts_with("Output format"));
+    #[test]
+    fn reads_keys_with_sections_defaults_and_checks() {
+        let keys = config_keys();
+        let find =
+            |path: &str| keys.iter().find(|key| key.path == path).unwrap_or_else(|| panic!("no {path}"));
+
+        assert_eq!(find("poll.interval").default.as_deref(), Some("5s"));
+        assert_eq!(find("clusters.seeds").default.as_deref(), Some(r#"["127.0.0.1:6379"]"#));
+        assert_eq!(find("defaults.tls.ca_file").example.as_deref(), Some("ca.pem"));
+        assert_eq!(find("defaults.limits.node_response_seconds").checks, ["node_slow", "node_stalled"]);
+        assert_eq!(find("defaults.limits.fragmentation_bytes").checks.len(), 2);
+        assert!(find("log.format").meaning.starts_with("Output format"));
+    }
 }

@@ -5,14 +5,15 @@ use std::collections::BTreeSet;
 
 use itertools::Itertools;
 
-use super::alert_expressions::format_expression;
 use super::annotations::{format_shared_annotations, format_unreachable_annotations};
-use crate::status::render_plain_text;
+use super::expressions::format_expression;
 use rce_cluster::model::check_limits::{Expect, Limits};
 use rce_cluster::model::finding::Severity;
 use rce_cluster::model::units;
 use rce_diagnosis::checks::Check;
 use rce_diagnosis::problems::inhibition::list_causes_first;
+use rce_output::generators::alert_name;
+use rce_output::status::render_plain_text;
 
 const FILE_HEADER: &str = "\
 # One alert for each check; `make docs` generates this file. The comments have the default limits and holds. Change them in the
@@ -41,7 +42,7 @@ groups:
 const MAX_RULES_PER_GROUP: usize = 20;
 
 /// The alert rules of all checks: `alerts/health.rules.yml`.
-pub fn health_rules() -> String {
+pub(crate) fn generate_health_rules() -> String {
     let mut text = FILE_HEADER.to_owned();
     let mut anchors = BTreeSet::new();
 
@@ -61,11 +62,6 @@ pub fn health_rules() -> String {
     }
 
     text
-}
-
-/// The name of a check's alert: `RedisClusterSplitBrain`.
-pub fn alert_name(check: &Check) -> String {
-    format!("RedisCluster{}", super::to_pascal_case(check.code))
 }
 
 /// Formats the annotations of a rule. The first rule that needs a set of shared annotations defines it as a YAML anchor, and adds the
@@ -100,10 +96,11 @@ fn format_rule(check: &Check, annotations: &str) -> String {
     )
 }
 
-/// Formats the YAML comment above the rule of a check: its condition, from the first section of its runbook, and its limits, hold and
+/// Formats the YAML comment above the rule of a check: its condition, from the symptoms in its runbook, and its limits, hold and
 /// metrics.
 fn format_comment(check: &Check) -> String {
-    let symptoms = check.runbook.split("\n## ").nth(1).and_then(|section| section.split_once('\n'));
+    let from_symptoms = check.runbook.split_once("## Symptoms\n").map(|(_, rest)| rest);
+    let symptoms = from_symptoms.and_then(|rest| rest.split("\n## ").next());
     let defaults = Limits::default().format_values(&Expect::default());
     let mut limits = check.limits.iter().map(|key| match defaults.get(*key).filter(|it| !it.is_empty()) {
         Some(value) => format!("`{key} {value}`"),
@@ -116,7 +113,7 @@ fn format_comment(check: &Check) -> String {
 
     let markdown = format!(
         "Condition: {}\n\nDefault limits: {}.\n\nHold: {}, unless `checks.{}.hold` is set.\n\nMetrics: {metrics}.",
-        symptoms.map_or(check.summary, |(_, text)| text),
+        symptoms.unwrap_or(check.summary),
         if check.limits.is_empty() { "none to configure".to_owned() } else { limits.join(", ") },
         units::format_duration(check.hold),
         check.code,

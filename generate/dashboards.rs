@@ -1,6 +1,6 @@
 //! Generates `dashboards/*.json`. The modules `fleet`, `cluster` and `node` list the panels, and the others turn them into Grafana's JSON.
 //!
-//! A query only combines and prints. If a panel needs a judgement, export it in `metrics/overview.rs`.
+//! A query only combines and prints. If a panel needs a judgement, export it in `src/output/metrics/overview.rs`.
 
 mod cluster;
 mod cluster_details;
@@ -28,18 +28,22 @@ const GRID_WIDTH: usize = 24;
 /// large for a ConfigMap.
 const MAX_LINE_LENGTH: usize = 200;
 
-/// The name of each dashboard, and the content of its file.
-pub fn generate_dashboards() -> [(&'static str, String); 3] {
-    let all = [
-        (DashboardScope::Fleet, fleet::list_sections()),
-        (DashboardScope::Cluster, cluster::list_sections()),
-        (DashboardScope::Node, node::list_sections()),
-    ];
-    all.map(|(scope, sections)| {
-        let mut dashboard = header::build_header(scope);
-        dashboard["panels"] = place_sections(&sections, scope).into();
-        (scope.name(), format_json(&dashboard, "\n") + "\n")
-    })
+pub(crate) fn generate_fleet() -> String {
+    generate_dashboard(DashboardScope::Fleet, &fleet::list_sections())
+}
+
+pub(crate) fn generate_cluster() -> String {
+    generate_dashboard(DashboardScope::Cluster, &cluster::list_sections())
+}
+
+pub(crate) fn generate_node() -> String {
+    generate_dashboard(DashboardScope::Node, &node::list_sections())
+}
+
+fn generate_dashboard(scope: DashboardScope, sections: &[Section]) -> String {
+    let mut dashboard = header::build_header(scope);
+    dashboard["panels"] = place_sections(sections, scope).into();
+    format_json(&dashboard, "\n") + "\n"
 }
 
 fn place_sections(sections: &[Section], scope: DashboardScope) -> Vec<Value> {

@@ -3,7 +3,7 @@
 //! Two exporters of a cluster must not be counted twice, so `max` or `min` comes before any `sum`. The argument `by` lists the labels
 //! to group by. "The previous point" is the previous point of a graph.
 
-use crate::metrics::PREFIX;
+use rce_output::metrics::PREFIX;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum DashboardScope {

@@ -2,16 +2,16 @@
 //! generated from this.
 
 /// A metric of redis_exporter.
-pub(crate) struct Metric {
+pub struct Metric {
     /// Its name.
-    pub(crate) name: &'static str,
+    pub name: &'static str,
     /// The same value from the metrics of this exporter: PromQL with the labels `redis_cluster` and, for values of nodes,
     /// `redis_node`.
-    pub(crate) query: &'static str,
+    pub query: &'static str,
     /// The labels by which the metric is divided.
-    pub(crate) labels: &'static [Label],
+    pub labels: &'static [Label],
     /// Further labels, which have the same name here.
-    pub(crate) kept_labels: &'static [&'static str],
+    pub(super) kept_labels: &'static [&'static str],
 }
 
 impl Metric {
@@ -21,7 +21,7 @@ impl Metric {
 }
 
 /// How a label of redis_exporter is made, as `label_replace` takes it: name, value, label here, pattern for its value.
-pub(crate) type Label = [&'static str; 4];
+type Label = [&'static str; 4];
 
 const COMMAND_NAME: Label = ["cmd", "$1", "command", "(.+)"];
 const COMMAND: &[Label] = &[COMMAND_NAME];
@@ -50,7 +50,7 @@ const fn divided(name: &'static str, query: &'static str, labels: &'static [Labe
 }
 
 /// The metrics of redis_exporter whose values this exporter has, too.
-pub(crate) const METRICS: [Metric; 134] = [
+pub const METRICS: [Metric; 134] = [
     metric("redis_up", "rediscluster_node_up"),
     metric("redis_uptime_in_seconds", "rediscluster_node_uptime_seconds"),
     metric("redis_cluster_state", "rediscluster_node_cluster_state_ok"),
@@ -255,7 +255,7 @@ pub(crate) const METRICS: [Metric; 134] = [
 ];
 
 /// Metrics without a recording rule, because their labels or meaning differ: name, PromQL here, difference.
-pub(crate) const OTHER_METRICS: [(&str, &str, &str); 2] = [
+pub const OTHER_METRICS: [(&str, &str, &str); 2] = [
     (
         "redis_connected_slave_offset_bytes",
         "rediscluster_node_replication_lag_bytes",
@@ -271,7 +271,7 @@ pub(crate) const OTHER_METRICS: [(&str, &str, &str); 2] = [
 ];
 
 /// Alerts for redis_exporter in common use: name, condition, checks whose alerts replace it, difference.
-pub(crate) const ALERTS: [(&str, &str, &[&str], &str); 13] = [
+pub(super) const ALERTS: [(&str, &str, &[&str], &str); 13] = [
     (
         "RedisDown",
         "redis_up == 0",
