@@ -3,6 +3,7 @@
 #![warn(clippy::needless_for_each)]
 
 pub mod cli;
+pub mod dispatch;
 pub mod http;
 pub mod log;
 pub mod run;
