@@ -88,7 +88,7 @@ fmt: ## format the code
 docs: ## write the generated files, and then the golden files; check the diff before you commit it
 	$(CARGO) build --locked --workspace --example generate
 	$(target_dir)/debug/examples/generate
-	UPDATE=1 $(CARGO) test --locked --features demo --test core --test interfaces -- --test-threads 1 _up_to_date
+	UPDATE=1 $(CARGO) test --locked --workspace --features demo --test core --test interfaces -- --test-threads 1 _up_to_date
 
 long: ## start a long run: RUN=campaign, soak, witness, fuzz, …; without RUN: list them
 	@CARGO="$(CARGO)" scripts/long "$(RUN)" $(ARGS)

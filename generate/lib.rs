@@ -50,6 +50,7 @@ const FILES: &[(&str, Generator)] = &[
     ("docs/reference/alerts.md", Parts(documents::alerts::update_reference)),
     ("docs/reference/commands.md", Parts(documents::configuration::update_commands)),
     ("docs/reference/configuration.md", Parts(documents::configuration::update_reference)),
+    ("docs/reference/kubernetes.md", Parts(documents::permissions::update_recipes)),
     ("docs/reference/metrics.md", Parts(documents::metrics::update_reference)),
     ("docs/reference/redis-acl.md", Parts(documents::permissions::update_reference)),
     ("docs/reference/redis-exporter.md", Parts(migration::update_guide)),

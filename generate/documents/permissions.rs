@@ -43,6 +43,34 @@ pub(crate) fn update_watched_keys(document: &str) -> Result<String> {
     replace_block(document, "## Permissions", &table(["Command", "ACL rule", "Without it"], rows))
 }
 
+/// The recipes for Kubernetes that create a user: the heading of each, and the servers that its rules are for.
+const RECIPES: [(&str, &str); 3] = [
+    ("### Bitnami redis-cluster and valkey-cluster", "Redis 8.2 and later, Valkey 8.0 and 8.1"),
+    ("### OT-CONTAINER-KIT redis-operator", "Redis 7.0"),
+    ("### valkey-operator", "Valkey 9"),
+];
+
+/// The reference for Kubernetes with the current rules in the user of each recipe.
+pub(crate) fn update_recipes(document: &str) -> Result<String> {
+    const BEFORE_RULES: &str = " -@all ";
+
+    let mut text = document.to_owned();
+    for (heading, servers) in RECIPES {
+        let found = ACL_SERVERS.into_iter().find(|(name, _)| *name == servers);
+        let (_, since) = found.with_context(|| format!("found no ACL command for {servers}"))?;
+        let line = acl_line(since);
+        let (_, rules) = line.split_once(BEFORE_RULES).context("the ACL command has no rules after -@all")?;
+
+        let (before, recipe) = text.split_once(heading).with_context(|| format!("found no `{heading}`"))?;
+        let (start, rest) =
+            recipe.split_once(BEFORE_RULES).with_context(|| format!("found no user below `{heading}`"))?;
+        // The old rules end with their line, or with the quote of a string.
+        let after = rest.trim_start_matches(|character| !['\n', '"'].contains(&character));
+        text = format!("{before}{heading}{start}{BEFORE_RULES}{rules}{after}");
+    }
+    Ok(text)
+}
+
 /// The first page of the manual with a current command. Its reader has the password in a file.
 pub(crate) fn update_first_steps(document: &str) -> Result<String> {
     let commands = shell_commands()?.replacen('\n', "\nMONITOR_PASSWORD=$(cat password)\n", 1);

@@ -145,8 +145,6 @@ impl Cluster {
             CommandId::LastSave => Arc::new(Reply::Int((at / 1_000_000) as i64 - 100)),
             CommandId::Time => Arc::new(Reply::Array(vec![bulk(at / 1_000_000), bulk(at % 1_000_000)])),
             CommandId::SlowlogLen => Arc::new(Reply::Int(0)),
-            CommandId::LatencyLatest => shared.empty.clone(),
-            CommandId::SlotStats | CommandId::HotKeys => shared.empty.clone(),
             CommandId::CountKeysInSlot | CommandId::DbSize => Arc::new(Reply::Int(0)),
             CommandId::AclUsers => {
                 Arc::new(Reply::Array(node.users.iter().chain([&"default".to_owned()]).map(bulk).collect()))
@@ -154,6 +152,8 @@ impl Cluster {
             CommandId::ClientList | CommandId::SlowlogGet => unreachable!("it is part of no poll"),
             CommandId::CommandStats => text("# Commandstats\r\n".to_owned()),
             CommandId::LatencyStats => text("# Latencystats\r\n".to_owned()),
+            // The other commands list things of which a simulated node has none, such as hot keys.
+            _ => shared.empty.clone(),
         }
     }
 

@@ -1,6 +1,5 @@
-//! The monitoring users of docs/reference/kubernetes.md: they have the generated rules, and work on a restarted server.
+//! The monitoring users of docs/reference/kubernetes.md work on a restarted server.
 
-use rce_output::generators::{ACL_SERVERS, acl_line};
 use serde_json::Value as Json;
 
 use super::denied_settings::check;
@@ -9,11 +8,11 @@ use common::real_servers::{Cluster, Standalone, available, cli, server};
 /// SHA-256 of `pw`, the password that `check` uses.
 const HASH: &str = "30c952fab122c3f9759f02a6d95c3758b246b4fee239957b2d4fee46e26170c4";
 
-/// Each recipe: a text in its YAML block, the path of its user there, and the servers that its rules are for.
-const RECIPES: [(&str, &str, &str); 3] = [
-    ("configmap:", "/redis/configmap", "Redis 8.2 and later, Valkey 8.0 and 8.1"),
-    ("kind: ConfigMap", "/data/redis-additional.conf", "Redis 7.0"),
-    ("kind: ValkeyCluster", "/spec/users/0/permissions", "Valkey 9"),
+/// Each recipe: a text in its YAML block, and the path of its user there.
+const RECIPES: [(&str, &str); 3] = [
+    ("configmap:", "/redis/configmap"),
+    ("kind: ConfigMap", "/data/redis-additional.conf"),
+    ("kind: ValkeyCluster", "/spec/users/0/permissions"),
 ];
 
 /// The line that a recipe adds to the configuration of the servers.
@@ -25,15 +24,6 @@ fn read_user(text: &str, path: &str) -> String {
     let value = yaml.pointer(path).and_then(Json::as_str).unwrap().trim_end();
     // valkey-operator writes the beginning of the line itself.
     if path.ends_with("permissions") { format!("user monitor on #HASH {value}") } else { value.to_owned() }
-}
-
-#[test]
-fn recipes_have_the_generated_rules() {
-    for (text, path, servers) in RECIPES {
-        let (_, since) = ACL_SERVERS.into_iter().find(|(name, _)| *name == servers).unwrap();
-        let generated = acl_line(since).replace("ACL SETUSER", "user").replace(">YOUR PASSWORD", "#HASH");
-        assert_eq!(read_user(text, path), generated);
-    }
 }
 
 /// Leaves out the subcommands that the installed server is too old for.
@@ -51,7 +41,7 @@ fn user_of_each_recipe_survives_a_restart_and_leaves_the_default_user_locked() {
         return;
     }
 
-    for (text, path, _) in RECIPES {
+    for (text, path) in RECIPES {
         let line = without_unknown_commands(&read_user(text, path)).replace("HASH", HASH);
         let cluster = Cluster::of(1, 0).password("correct-horse").conf(&line).boot();
         let node = cluster.primary(0);
