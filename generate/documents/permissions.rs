@@ -43,6 +43,16 @@ pub(crate) fn update_watched_keys(document: &str) -> Result<String> {
     replace_block(document, "## Permissions", &table(["Command", "ACL rule", "Without it"], rows))
 }
 
+/// In an ACL command, the rules that permit commands follow this text.
+const BEFORE_RULES: &str = " -@all ";
+
+/// The rules that permit the commands of the exporter. `since` selects the servers, as in [`ACL_SERVERS`].
+fn format_rules(since: &[&str]) -> Result<String> {
+    let line = acl_line(since);
+    let (_, rules) = line.split_once(BEFORE_RULES).context("the ACL command has no rules after -@all")?;
+    Ok(rules.to_owned())
+}
+
 /// The recipes for Kubernetes that create a user: the heading of each, and the servers that its rules are for.
 const RECIPES: [(&str, &str); 3] = [
     ("### Bitnami redis-cluster and valkey-cluster", "Redis 8.2 and later, Valkey 8.0 and 8.1"),
@@ -52,14 +62,11 @@ const RECIPES: [(&str, &str); 3] = [
 
 /// The reference for Kubernetes with the current rules in the user of each recipe.
 pub(crate) fn update_recipes(document: &str) -> Result<String> {
-    const BEFORE_RULES: &str = " -@all ";
-
     let mut text = document.to_owned();
     for (heading, servers) in RECIPES {
         let found = ACL_SERVERS.into_iter().find(|(name, _)| *name == servers);
         let (_, since) = found.with_context(|| format!("found no ACL command for {servers}"))?;
-        let line = acl_line(since);
-        let (_, rules) = line.split_once(BEFORE_RULES).context("the ACL command has no rules after -@all")?;
+        let rules = format_rules(since)?;
 
         let (before, recipe) = text.split_once(heading).with_context(|| format!("found no `{heading}`"))?;
         let (start, rest) =
@@ -82,13 +89,12 @@ pub(crate) fn update_first_steps(document: &str) -> Result<String> {
 /// call of its own, because a server refuses a whole call with a command that it does not have.
 fn shell_commands() -> Result<String> {
     let (_, redis_7_0) = ACL_SERVERS[1];
-    let line = acl_line(redis_7_0);
-    let (_, rules) = line.split_once(" -@all ").context("the ACL command has no rules after -@all")?;
+    let rules = format_rules(redis_7_0)?;
 
     let quote = |rule: &str| if rule.contains('|') { format!("'{rule}'") } else { rule.to_owned() };
     let [.., (_, newest)] = ACL_SERVERS;
-    let newest = acl_line(newest);
-    let is_newer = |rule: &&str| !line.split(' ').any(|known| known == *rule);
+    let newest = format_rules(newest)?;
+    let is_newer = |rule: &&str| !rules.split(' ').any(|known| known == *rule);
     let newer = Vec::from_iter(newest.split(' ').filter(is_newer).map(quote));
 
     let rules: Vec<String> = rules.split(' ').map(quote).collect();

@@ -236,10 +236,10 @@ impl Incidents {
 
     /// Updates the steps that outlast P3 findings, and drops them when nothing is left to do.
     fn follow_advice(&mut self, poll: &PollFacts<'_>) {
-        let findings =
-            Vec::from_iter(poll.problems.list_findings().filter(|OpenFinding { result, .. }| {
-                result.check.steps.has_follow_ups_as_advice && !Incident::is_caused_by(result.severity)
-            }));
+        let is_advice = |open: &OpenFinding<'_>| {
+            open.result.check.steps.has_follow_ups_as_advice && !Incident::is_caused_by(open.result.severity)
+        };
+        let findings = Vec::from_iter(poll.problems.list_findings().filter(is_advice));
         if let Some(first) = findings.first() {
             self.advice.get_or_insert_with(|| Arc::new(Incident::new(0, first, false, poll)));
         }

@@ -131,7 +131,8 @@ async fn run_configured(
     }
 }
 
-/// Runs the exporter. Only its log has a queue: a command that ends by itself waits for its reader, and so loses no line.
+/// Runs the exporter. Its log has a queue, so that a slow reader of the log cannot block it. The other commands write their log directly, so
+/// that they lose no line when they exit.
 async fn serve(config: &Config, sources: &Sources) -> ExitCode {
     let queue = match log::LogQueue::start(io::stderr()) {
         Ok(queue) => queue,

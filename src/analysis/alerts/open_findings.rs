@@ -49,7 +49,7 @@ impl FindingTracker {
                 Entry::Occupied(known) => known.into_mut(),
                 Entry::Vacant(new) => {
                     let subject = finding.subject.clone();
-                    let summary = finding.summary().clone();
+                    let summary = finding.summary();
                     events.push(Event::FindingOpened { check, severity, subject: subject.clone(), summary });
                     new.insert(TrackedFinding { since: now, severity, subject })
                 }

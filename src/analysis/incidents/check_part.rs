@@ -103,7 +103,7 @@ impl CheckPart {
 
         let new = Vec::from_iter(present.iter().filter(|urgent| !self.is_listed || urgent.since == now));
         if let [urgent, others @ ..] = &new[..] {
-            let mut text = urgent.finding.summary().clone();
+            let mut text = urgent.finding.summary();
             if !others.is_empty() {
                 text += &format!(" The check has {}.", format_count(others.len(), "more finding"));
             }

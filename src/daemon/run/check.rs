@@ -138,7 +138,7 @@ async fn confirm_orphaned_keys(poller: &mut Poller, result: PollResult) -> PollR
         .filter_map(|id| result.view.member(*id))
         .filter(|node| !node.is_primary());
     let nodes = Vec::from_iter(found.filter_map(|(id, _)| result.view.member(*id)).chain(replicas));
-    if nodes.is_empty() || !result.problems.check_results().iter().any(|it| it.check.is(&ORPHANED_KEYS)) {
+    if nodes.is_empty() || result.problems.find_result(ORPHANED_KEYS.code).is_none() {
         return result;
     }
 

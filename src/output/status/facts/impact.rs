@@ -10,7 +10,7 @@ pub(in crate::status) fn current_impacts(result: &PollResult) -> Option<impl Ite
     let mut all = result.impact.as_ref()?.iter();
     // A node refuses commands for some seconds after its start, and no check reports that. An impact without any finding is
     // therefore shown only in the metrics.
-    let has_finding = result.problems.check_results().iter().any(|it| !it.state.findings().is_empty());
+    let has_finding = result.problems.list_findings().next().is_some();
     if !has_finding && all.clone().any(Impact::is_present) {
         return None;
     }

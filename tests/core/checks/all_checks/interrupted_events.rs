@@ -173,7 +173,7 @@ fn pause_of_the_exporter_causes_no_finding() {
 
     // A failover during the pause does not count the whole pause as an outage.
     let after = restarted(filled().promote("r1"), "m1");
-    let summary = poll_at([(0, &filled()), (7200, &after)]).finding("failover_happened").summary().clone();
+    let summary = poll_at([(0, &filled()), (7200, &after)]).finding("failover_happened").summary();
     assert!(summary.ends_with("Its slots had a live owner in every poll."), "{summary}");
 }
 

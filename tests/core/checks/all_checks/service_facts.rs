@@ -135,7 +135,7 @@ fn settings_are_read_from_info_where_config_get_does_not_exist() {
     assert!(checked.0.view.facts.refuses("CONFIG SET maxmemory 1gb"));
 
     let different = same.info("m1", "maxmemory_policy", "allkeys-lru");
-    let summary = &Analyzer::new().poll(&different).finding("config_drift").summary().clone();
+    let summary = &Analyzer::new().poll(&different).finding("config_drift").summary();
     assert!(summary.contains("maxmemory-policy (allkeys-lru on 10.0.0.1:6379"), "{summary}");
 }
 

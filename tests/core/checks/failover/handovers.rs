@@ -328,7 +328,7 @@ fn failover_while_the_exporter_was_away_may_be_earlier_than_its_first_poll() {
         if is_away {
             timeline.restart(120);
         }
-        timeline.poll(&failed(healthy(), "m1").promote("r1"), 2).finding(CHECK).summary().clone()
+        timeline.poll(&failed(healthy(), "m1").promote("r1"), 2).finding(CHECK).summary()
     };
 
     assert!(find_summary(true).contains("at that time or earlier"));

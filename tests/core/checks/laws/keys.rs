@@ -294,11 +294,11 @@ fn slot_that_returns_without_its_keys_names_no_other_owner() {
 
     let old = dataset.cluster.address("m1");
     let new = dataset.cluster.address("m2");
-    let summary = dataset.settle().finding("data_lost").summary().clone();
+    let summary = dataset.settle().finding("data_lost").summary();
     assert!(summary.contains(&format!("left {old} without their keys. They went to {new}.")), "{summary}");
 
     dataset.apply(Change::Move, 0);
-    let summary = dataset.settle().finding("data_lost").summary().clone();
+    let summary = dataset.settle().finding("data_lost").summary();
     assert!(summary.contains(&format!("left {old} without their keys. There were")), "{summary}");
 }
 

@@ -42,10 +42,7 @@ fn rise_is_on_the_page_in_json_and_in_the_record_and_changes_no_step() {
     assert_eq!(list_changes(&steady, "node_slow"), [""; 0]);
 
     let addition = " At the same time, evictions rose from 4,200 to 30,000 a second on 10.0.0.1:6379.";
-    assert_eq!(
-        checked.finding("node_slow").summary(),
-        steady.finding("node_slow").summary().clone() + addition
-    );
+    assert_eq!(checked.finding("node_slow").summary(), steady.finding("node_slow").summary() + addition);
     assert_eq!(checked.shown_steps("node_slow"), steady.shown_steps("node_slow"));
 
     let now = Now { monotonic: checked.0.view.polled_at, wall_clock: checked.0.view.wall_clock };

@@ -35,7 +35,7 @@ fn user_that_exists_on_some_nodes_only_is_to_be_created_on_the_others() {
         QueryError::Auth("WRONGPASS invalid username-password pair or user is disabled.".to_owned());
     let cluster = healthy().silent("m1", missing.clone()).silent("m2", missing);
 
-    let summary = &analyze(&cluster).finding("view_incomplete").summary().clone();
+    let summary = &analyze(&cluster).finding("view_incomplete").summary();
 
     assert!(summary.contains("Create the same user"), "{summary}");
 }

@@ -1,6 +1,7 @@
 //! Replicas whose primary has refused `PSYNC` or `REPLCONF`, and tools that sync like a replica. The fields are those of Redis 7.0, 8.6 and Valkey 9.1.
 
 use rce_analysis::maintenance::ok_to_stop::StopSimulation;
+use rce_cluster::model::finding::Finding;
 
 use crate::checks::polls::{healthy, poll_all, poll_once};
 use crate::checks::timeline::failed;
@@ -118,7 +119,7 @@ fn replica_without_an_acknowledgement_is_described_as_it_is() {
     let describe = |cluster: Cluster, state: &str| {
         let line = format!("ip=10.0.0.4,port=6379,state={state},offset=0,lag=1");
         let checked = poll_once(&cluster.info("m1", "slave0", &line));
-        checked.findings("replica_link_down").iter().map(|it| it.summary().clone()).collect::<String>()
+        checked.findings("replica_link_down").iter().map(Finding::summary).collect::<String>()
     };
 
     assert!(describe(healthy().hang("r1"), "send_bulk").contains("in its full sync"));

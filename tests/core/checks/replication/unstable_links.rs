@@ -43,7 +43,7 @@ fn follow_problem(state: impl Fn(u64) -> Cluster) -> String {
     assert_eq!(StopSimulation::new(&checked.0).stop(&[primary]).handovers, []);
 
     assert!(timeline.poll(&shard(29, WRITTEN_PER_POLL * 29, 2900), 1).is_clear(CODE));
-    checked.finding(CODE).summary().clone()
+    checked.finding(CODE).summary()
 }
 
 #[test]

@@ -66,7 +66,7 @@ fn validity_factor_of_zero_is_a_note_that_can_be_turned_off() {
 #[test]
 fn ignored_setting_leaves_the_other_rules_on() {
     let cluster = with_settings(&[("cluster-node-timeout", "1000"), ("min-replicas-to-write", "1")]);
-    let summary = |ignored| poll(&cluster, ignored, 2).finding("config_risky").summary().clone();
+    let summary = |ignored| poll(&cluster, ignored, 2).finding("config_risky").summary();
 
     assert!(summary("[]").starts_with("2 risky settings on "));
     assert!(

@@ -103,7 +103,7 @@ fn owner_stays_uncovered_when_the_clocks_pass_its_last_pong() {
 
 #[test]
 fn only_peers_that_get_replies_see_a_node_alive() {
-    let describe = |cluster| poll_once(&cluster).finding("node_unreachable").summary().clone();
+    let describe = |cluster| poll_once(&cluster).finding("node_unreachable").summary();
     assert!(describe(healthy().hide("m1")).contains("5 peers see it alive"));
 
     for cluster in [
