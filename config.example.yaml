@@ -107,10 +107,18 @@ defaults:
     #requests_per_second: 100
     # Minimum number of successful requests per second in each shard that owns slots.
     #requests_per_second_per_shard: 10
-  # Export statistics for each command: one series for each node and command.
+  # Export statistics for each command and node: four series for each. Those of the whole cluster are always exported.
   command_stats: false
   # Export latency percentiles for each command: three series for each node and command.
   latency_stats: false
+  # Export the connections and commands of each user and client name. These names become labels. CLIENT LIST then takes about
+  # 0.02 % of the time of each node. See docs/reference/latency-and-usage.md.
+  client_stats: false
+  # Export the keys and the memory of each key prefix, from samples. Prefixes that many keys have become labels. The command
+  # `access` prints the permissions for them. See docs/reference/latency-and-usage.md.
+  key_prefixes: false
+  # The text that ends the prefix of a key.
+  key_prefix_separator: ":"
   # Also send HOTKEYS GET, so that the check load_imbalanced can name the most used keys of a busy shard. The status page, the
   # JSON API and `check` show the names of these keys. Metrics and logs never contain them. First turn on the detection of hot
   # keys on the servers: see docs/how-it-decides.md.
@@ -125,9 +133,9 @@ defaults:
   # logs in, sends PING and closes the connection. A late reply opens further connections, unless both this key and
   # stall_pings are false. Turn both off where new connections are limited or cost money. See docs/how-it-decides.md.
   connection_probes: true
-  # Send PING to each node with clients between the polls, up to about four times a second, to measure stalls. The PINGs use the
-  # connection of the polls, and up to three further connections while a reply is late. They are always off on ElastiCache
-  # Serverless, which charges for each request.
+  # Send PING to each node with clients between the polls, up to about five times a second, to measure stalls and the wait of a
+  # client. The PINGs use the connection of the polls, and up to three further connections while a reply is late. They are always
+  # off on ElastiCache Serverless, which charges for each request.
   stall_pings: true
   # Look up the name of the pod or host of each node in DNS, to show it next to the address. A node that announces a host name
   # needs no lookup.

@@ -370,7 +370,7 @@ components:
       type: object
       required: [note, subject, summary, evidence, commands]
       properties:
-        note: { enum: [announced_addresses_differ, clients_redirected, exporter_clock_differs, exporter_outside, hostnames_unresolved, optional_rights_missing, own_address_differs, pings_load_bus, publish_loads_bus, replica_age_unlimited, requests_stopped, seeds_failing, stream_entries_removed_unread, stream_groups_at_oldest_entry, stream_groups_gone, stream_groups_left_out, stream_groups_over_limit, stream_lag_unknown, watched_keys_denied, watched_keys_never_seen, watched_keys_not_read, watched_keys_of_other_type, watched_keys_unsupported, watched_schedules_of_other_type, writes_may_be_paused], description: Kind of note; later versions may have more. }
+        note: { enum: [announced_addresses_differ, clients_redirected, exporter_clock_differs, exporter_outside, hostnames_unresolved, key_prefixes_denied, optional_rights_missing, own_address_differs, pings_load_bus, publish_loads_bus, replica_age_unlimited, requests_stopped, seeds_failing, stream_entries_removed_unread, stream_groups_at_oldest_entry, stream_groups_gone, stream_groups_left_out, stream_groups_over_limit, stream_lag_unknown, watched_keys_denied, watched_keys_never_seen, watched_keys_not_read, watched_keys_of_other_type, watched_keys_unsupported, watched_schedules_of_other_type, writes_may_be_paused], description: Kind of note; later versions may have more. }
         subject: { $ref: "#/components/schemas/Subject" }
         summary: { type: string, description: One sentence with the values. }
         evidence: { type: object, description: "For missing permissions: effects (by refused command) and acl (the command that adds them). For failing seeds: advice (by seed)." }

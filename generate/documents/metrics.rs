@@ -28,6 +28,7 @@ fn row(metric: &Metric) -> [String; 5] {
     let kind = match metric.kind {
         MetricKind::Gauge => "gauge",
         MetricKind::Counter => "counter",
+        MetricKind::Histogram => "histogram",
     };
     let labels = metric.labels().into_iter().filter(|label| !COMMON_LABELS.contains(label));
     let name = metric.full_name();

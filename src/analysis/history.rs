@@ -12,22 +12,27 @@ use std::time::Duration;
 use crate::alerts::{Alert, Alerts, FormerAlert, NodeFinding, OpenProblem, RecordQuery};
 use crate::incidents::{Incident, Incidents, PollFacts, SlotSeconds};
 use crate::signals::{SignalSeries, Signals};
+use rce_cluster::commands::OptIns;
 use rce_cluster::model::address::Target;
 use rce_cluster::model::check_limits::{Expect, Limits};
 use rce_cluster::model::cluster_labels::ClusterLabels;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::command_kinds::CommandName;
 use rce_cluster::model::event_log::{Event, EventLog, LoggedEvent};
 use rce_cluster::model::node_snapshot::KeyCount;
 use rce_cluster::model::time::MonotonicTime;
 use rce_cluster::parse::ParseCache;
 use rce_cluster::parse::blocked_clients::{BlockedClients, ListFailure};
+use rce_cluster::parse::client_names::ConnectionsByName;
+use rce_cluster::parse::latency_histogram::CommandHistogram;
 use rce_cluster::parse::slow_log::SlowLog;
 use rce_diagnosis::checks::CheckResult;
 use rce_diagnosis::problems::Problems;
 use rce_trackers::failover::ClientListResult;
 use rce_trackers::load::HotSlot;
 use rce_trackers::membership::SeparateClusters;
+use rce_trackers::memory::SampleRound;
 use rce_trackers::previous_poll::PreviousPoll;
 use rce_trackers::watched_keys::{KeyHistories, OwnReadCounter};
 use rce_trackers::{HistorySummary, Trackers};
@@ -141,6 +146,36 @@ impl History {
     /// Stores the slow log of a node, for the next polls.
     pub fn add_slow_log(&mut self, node: NodeId, log: SlowLog) {
         self.trackers.add_slow_log(node, log);
+    }
+
+    /// The commands whose histograms are to be read from a node after a slow poll, the most expensive first.
+    pub fn list_unread_histograms(&self, node: NodeId) -> Vec<CommandName> {
+        self.trackers.commands.list_unread(node)
+    }
+
+    /// Stores the histograms of the commands in [`Self::list_unread_histograms`], for the next poll.
+    pub fn add_histograms(&mut self, node: NodeId, histograms: &[CommandHistogram]) {
+        self.trackers.commands.add_histograms(node, histograms);
+    }
+
+    /// Stores the connections of a node, for the next polls.
+    pub fn add_client_list(&mut self, node: NodeId, list: ConnectionsByName) {
+        self.trackers.client_groups.add_list(node, list);
+    }
+
+    /// Stores the samples of the keys of all shards, for the next polls.
+    pub fn add_key_samples(&mut self, round: SampleRound) {
+        self.trackers.key_prefixes.add_round(round);
+    }
+
+    /// Forgets the names of clients and keys that the configuration does not ask for, because a reload may have turned them off.
+    pub fn forget_unused(&mut self, opt_ins: OptIns) {
+        if !opt_ins.client_stats {
+            self.trackers.client_groups = Default::default();
+        }
+        if !opt_ins.key_prefixes {
+            self.trackers.key_prefixes = Default::default();
+        }
     }
 
     /// Stores the names that DNS has for the address of a node, for the next poll.

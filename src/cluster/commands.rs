@@ -22,6 +22,7 @@ pub const CONFIG_GET_WARNING: &str =
     "+config|get also lets the user read the servers' passwords (requirepass, masterauth)";
 
 const TO_COUNT_KEYS: &str = "for open slots, and to count all keys of a primary";
+const WITHOUT_KEY_SAMPLES: &str = "the metrics of key prefixes are missing";
 
 // The commands are sent in this order. `row.rs` describes the fields and their defaults.
 define_commands! {
@@ -194,6 +195,16 @@ define_commands! {
         if_denied: "latency percentiles by command are missing",
     }
 
+    /// Durations by command. The names of the commands follow as arguments.
+    LatencyHistogram {
+        name: "latency_histogram",
+        args: &["LATENCY", "HISTOGRAM"],
+        since: "Redis 7.0, Valkey 7.2",
+        frequency: Frequency::OnDemand { when: "each `poll.slow_interval`, for the commands that applications have sent since" },
+        acl_rule: "+latency|histogram",
+        if_denied: "rediscluster_command_duration_seconds is missing",
+    }
+
     /// Slots with the most keys.
     SlotStats {
         name: "cluster_slot_stats",
@@ -250,6 +261,50 @@ define_commands! {
         acl_rule: "+client|list",
         if_denied: "failover_traffic_missing does not name the clients, and commands_refused finds paused writes only on \
                     Valkey 8.1 and later",
+    }
+
+    /// All connections, also those of subscribers.
+    AllClients {
+        name: "client_list_all",
+        args: &["CLIENT", "LIST"],
+        frequency: Frequency::OnDemand { when: "with `client_stats`, at most each `poll.slow_interval`" },
+        enabled_by: Some(|opt_ins| opt_ins.client_stats),
+        reply_format: ReplyFormat::ClientRows,
+        acl_rule: "+client|list",
+        if_denied: "the metrics of clients are missing",
+    }
+
+    /// Names of some keys in a slot.
+    KeysInSlot {
+        name: "cluster_getkeysinslot",
+        args: &["CLUSTER", "GETKEYSINSLOT"],
+        frequency: Frequency::OnDemand { when: "with `key_prefixes`, from Redis 7.4 and Valkey 8.0 on" },
+        enabled_by: Some(|opt_ins| opt_ins.key_prefixes),
+        has_key_names: true,
+        acl_rule: "+cluster|getkeysinslot",
+        if_denied: WITHOUT_KEY_SAMPLES,
+    }
+
+    /// Names of some keys of the node.
+    Scan {
+        name: "scan",
+        args: &["SCAN"],
+        frequency: Frequency::OnDemand { when: "with `key_prefixes`, on older servers" },
+        enabled_by: Some(|opt_ins| opt_ins.key_prefixes),
+        has_key_names: true,
+        acl_rule: "+scan",
+        if_denied: WITHOUT_KEY_SAMPLES,
+    }
+
+    /// Bytes of a key and its value.
+    MemoryUsage {
+        name: "memory_usage",
+        args: &["MEMORY", "USAGE"],
+        frequency: Frequency::OnDemand { when: "with `key_prefixes`, for each key of a sample" },
+        enabled_by: Some(|opt_ins| opt_ins.key_prefixes),
+        reply_format: ReplyFormat::IntegerOrNil,
+        acl_rule: "+memory|usage",
+        if_denied: WITHOUT_KEY_SAMPLES,
     }
 
     /// Names of the users.

@@ -22,6 +22,7 @@ pub mod grouping;
 pub mod hosts;
 pub mod impact;
 pub mod info;
+pub mod key_sample;
 pub mod log_message;
 pub mod markdown_escape;
 pub mod migration;

@@ -17,6 +17,7 @@ pub use notification_templates::{list_templates, notification_templates};
 pub use receivers::{EMAIL, INTEGRATIONS, Integration, OPSGENIE, ReceiverChoice, Receivers};
 
 use rce_cluster::commands::{COMMANDS, CommandId};
+use rce_cluster::model::key_sample;
 use rce_cluster::model::shell_quote::quote_for_shell;
 use rce_cluster::model::watched_keys::permissions::ACL_SUPPORT;
 use rce_diagnosis::checks::Check;
@@ -60,7 +61,7 @@ pub fn acl_line_without_settings(since: &[&str]) -> String {
 fn list_acl_rules(since: &[&str]) -> Vec<&'static str> {
     let mut rules = Vec::new();
     for probe in COMMANDS.iter().filter(|probe| probe.since == "all" || since.contains(&probe.since)) {
-        if !probe.acl_rule.is_empty() && !rules.contains(&probe.acl_rule) {
+        if !probe.acl_rule.is_empty() && !probe.is_opt_in() && !rules.contains(&probe.acl_rule) {
             rules.push(probe.acl_rule);
         }
     }
@@ -89,6 +90,14 @@ pub fn list_key_acl_lines(
     ACL_SUPPORT.map(|(servers, support)| {
         let mut rules = support.list_command_rules(has_schedules);
         rules.extend(keys.iter().map(|key| support.format_key_rule(key)));
+        (servers, format!("ACL SETUSER {} {}", quote_for_shell(user), rules.join(" ")))
+    })
+}
+
+/// The ACL SETUSER commands that add the permissions for `key_prefixes`, each with the server versions that it is for.
+pub fn list_sample_acl_lines(user: &str) -> [(&'static str, String); 2] {
+    [("Redis 6.2", false), ("Redis 7.0 and later, Valkey", true)].map(|(servers, has_read_patterns)| {
+        let rules = key_sample::list_acl_rules(has_read_patterns);
         (servers, format!("ACL SETUSER {} {}", quote_for_shell(user), rules.join(" ")))
     })
 }

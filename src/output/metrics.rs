@@ -13,6 +13,7 @@ mod commands;
 mod exposition_format;
 mod family;
 mod labels;
+mod latency;
 mod load;
 mod memory;
 mod node;
@@ -21,6 +22,7 @@ mod persistence;
 mod replication;
 mod series_set;
 mod stats;
+mod usage;
 mod watched_keys;
 
 pub use collector::{Scrape, encode};
@@ -33,6 +35,7 @@ use rce_cluster::model::cluster_view::Member;
 use rce_cluster::model::info::Number;
 use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::time::MonotonicTime;
+use rce_trackers::histogram::Histogram;
 
 /// Prefix of every metric name, without the underscore that follows it.
 pub const PREFIX: &str = "rediscluster";
@@ -52,6 +55,9 @@ pub enum Scale {
 
 /// Callback for one sample: its labels except `redis_cluster` and `redis_node`, and its value.
 type EmitSample<'a> = dyn FnMut(&[(&str, &str)], SampleValue) + 'a;
+
+/// Callback for one histogram, with its labels as in [`EmitSample`].
+type EmitHistogram<'a> = dyn FnMut(&[(&str, &str)], &Histogram) + 'a;
 
 /// Source of a metric's samples, which also determines its labels.
 #[derive(Clone, Copy)]
@@ -77,13 +83,17 @@ pub enum SampleSource {
     InfoEquals(&'static str, &'static str),
     /// `{redis_cluster, redis_node}`: a field of CLUSTER INFO.
     ClusterInfo(&'static str, Scale),
+    /// `{redis_cluster, …}`: histograms.
+    ClusterHistogramsBy(&'static [&'static str], fn(&PollResult, &mut EmitHistogram<'_>)),
+    /// `{redis_cluster, redis_node}`: a histogram for every known node, even if it does not reply.
+    NodeHistogram(for<'a> fn(&'a PollResult, &Member) -> Option<&'a Histogram>),
 }
 
 /// Definition of a metric.
 pub struct Metric {
     /// The exported name without the prefix. It ends in the unit, if there is one, and for a counter then in `_total`.
     pub name: &'static str,
-    /// Gauge or counter.
+    /// Gauge, counter or histogram.
     pub kind: MetricKind,
     /// Help text without full stop. [`Self::help_text`] adds the field if the source is INFO or CLUSTER INFO.
     pub help: &'static str,
@@ -98,6 +108,10 @@ impl Metric {
 
     const fn counter(name: &'static str, help: &'static str, source: SampleSource) -> Self {
         Self { name, kind: MetricKind::Counter, help, source }
+    }
+
+    const fn histogram(name: &'static str, help: &'static str, source: SampleSource) -> Self {
+        Self { name, kind: MetricKind::Histogram, help, source }
     }
 
     /// Returns the exported name.
@@ -121,7 +135,9 @@ impl Metric {
     pub fn labels(&self) -> Vec<&'static str> {
         let (common, own): (&[&str], &[&str]) = match &self.source {
             SampleSource::Cluster(_) | SampleSource::ClusterTime(_) => (&["redis_cluster"], &[]),
-            SampleSource::ClusterBy(labels, _) => (&["redis_cluster"], labels),
+            SampleSource::ClusterBy(labels, _) | SampleSource::ClusterHistogramsBy(labels, _) => {
+                (&["redis_cluster"], labels)
+            }
             SampleSource::KnownNodeBy(labels, _) | SampleSource::NodeBy(labels, _) => {
                 (&["redis_cluster", "redis_node"], labels)
             }
@@ -132,9 +148,11 @@ impl Metric {
 }
 
 /// All metrics in groups with their titles, in the order of the exposition.
-pub static METRIC_GROUPS: [(&str, &[Metric]); 13] = [
+pub static METRIC_GROUPS: [(&str, &[Metric]); 15] = [
     ("Cluster", cluster::METRICS),
     ("Availability", availability::METRICS),
+    ("Latency and commands", latency::METRICS),
+    ("Clients and key prefixes", usage::METRICS),
     ("Load", load::METRICS),
     ("Checks", checks::METRICS),
     ("Overview", overview::METRICS),
@@ -144,7 +162,7 @@ pub static METRIC_GROUPS: [(&str, &[Metric]); 13] = [
     ("Memory", memory::METRICS),
     ("Persistence", persistence::METRICS),
     ("Clients, traffic and keys", stats::METRICS),
-    ("Commands", commands::METRICS),
+    ("Commands of each node", commands::METRICS),
     ("Watched keys", watched_keys::METRICS),
 ];
 
@@ -223,7 +241,13 @@ mod tests {
         for row in all_metrics() {
             let name = FamilyName::parse(row.name);
 
-            assert_eq!(name.kind, row.kind, "{}: counters, and only they, end in _total", row.name);
+            let is_counter = row.kind == MetricKind::Counter;
+            assert_eq!(
+                name.kind == MetricKind::Counter,
+                is_counter,
+                "{}: counters, and only they, end in _total",
+                row.name
+            );
             for suffix in ["_total", "_bytes", "_seconds", "_count", "_sum"] {
                 assert!(!name.bare.ends_with(suffix), "{}: {suffix} is reserved", row.name);
             }

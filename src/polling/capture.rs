@@ -198,7 +198,9 @@ fn parse_text_file(bytes: Vec<u8>, shape: ReplyFormat) -> Option<Reply> {
     let text = String::from_utf8_lossy(&bytes);
     match shape {
         ReplyFormat::Pong => Some(Reply::Status(text.trim_end().to_owned())),
-        ReplyFormat::Integer => text.trim_end().strip_prefix("(integer) ")?.parse().ok().map(Reply::Int),
+        ReplyFormat::Integer | ReplyFormat::IntegerOrNil => {
+            text.trim_end().strip_prefix("(integer) ")?.parse().ok().map(Reply::Int)
+        }
         ReplyFormat::Array | ReplyFormat::ArrayOrNil => None,
         ReplyFormat::InfoSections
         | ReplyFormat::ClusterInfo

@@ -66,6 +66,9 @@ pub use sources::{PREFIX, Sources};
 /// The port on which the exporter listens by default.
 pub const DEFAULT_WEB_PORT: u16 = 19121;
 
+/// The default of `key_prefix_separator`.
+const DEFAULT_SEPARATOR: &str = ":";
+
 /// Reads and validates the configuration. A reload calls this function again with the same sources.
 ///
 /// # Errors
@@ -187,6 +190,8 @@ pub struct Cluster {
     pub command_stats: bool,
     /// The keys that turn on commands, such as `latency_stats`.
     pub opt_ins: OptIns,
+    /// The text that ends the prefix of a key.
+    pub key_prefix_separator: Arc<str>,
     /// Test whether the nodes accept new connections. Some services limit new connections, or charge for them.
     pub connection_probes: bool,
     /// Send PINGs between the polls, to measure stalls.
@@ -217,6 +222,7 @@ impl Cluster {
             checks: BTreeMap::new(),
             command_stats: false,
             opt_ins: OptIns::default(),
+            key_prefix_separator: Arc::from(DEFAULT_SEPARATOR),
             connection_probes: true,
             stall_pings: true,
             name_lookups: true,

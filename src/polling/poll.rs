@@ -9,6 +9,8 @@
 mod background_reads;
 mod blocked_clients;
 mod change_log;
+mod client_stats;
+mod command_durations;
 pub(crate) mod concurrency_limit;
 mod connection_probes;
 mod endpoint_names;
@@ -16,11 +18,13 @@ mod flood_limit;
 mod further_pings;
 mod host_names;
 mod key_counts;
+mod key_samples;
 mod local_commands;
 mod new_addresses;
 mod nodes;
 mod other_clusters;
 mod own_pauses;
+mod ping_ticks;
 mod pings;
 mod probe_runner;
 mod problem_log;
@@ -49,12 +53,15 @@ use crate::query::{Connector, find_hidden_lack_of_files};
 use crate::schedule::Schedule;
 use crate::system_clock::{self, now};
 use blocked_clients::BlockedClientReader;
+use client_stats::ClientStatsReader;
+use command_durations::read_durations;
 pub use concurrency_limit::ConcurrencyLimit;
 use connection_probes::Prober;
 use endpoint_names::EndpointNames;
 use host_names::HostNameReader;
 pub use host_names::NameUse;
 use key_counts::KeyCounter;
+use key_samples::KeySampler;
 use new_addresses::NewAddresses;
 use nodes::Nodes;
 use other_clusters::LastCompleteList;
@@ -113,6 +120,8 @@ pub struct Poller {
     client_list_reader: ClientListReader,
     blocked_client_reader: BlockedClientReader,
     slow_log_reader: SlowLogReader,
+    client_stats_reader: ClientStatsReader,
+    key_sampler: KeySampler,
     problem_log: ProblemLog,
     slot_move_log: SlotMoveLog,
     tls_options: TlsOptions,
@@ -133,6 +142,7 @@ impl Poller {
         connector.counters = Arc::clone(&context.counters);
         let connector = Arc::new(connector);
 
+        history.forget_unused(cluster.opt_ins);
         let partial_counts = std::mem::take(&mut history.partial_key_counts);
         let first_count_at = now().plus(context.first_count_delay);
         let key_histories = std::mem::take(&mut history.key_histories);
@@ -159,6 +169,8 @@ impl Poller {
             client_list_reader: ClientListReader::default(),
             blocked_client_reader: BlockedClientReader::default(),
             slow_log_reader: SlowLogReader::default(),
+            client_stats_reader: ClientStatsReader::new(poll_settings.slow_interval, poll_settings.interval),
+            key_sampler: KeySampler::default(),
             problem_log: ProblemLog::default(),
             slot_move_log: SlotMoveLog::default(),
             tls_options: local_commands::list_remote_options(cluster),
@@ -228,12 +240,9 @@ impl Poller {
                 self.context.counters.overruns.inc();
             }
 
-            // The slow logs are read before the next poll may start, because interrupting a query would close the poll's connection.
-            let time_left = interval.saturating_sub(started.elapsed());
-            let slow_logs = self.slow_log_reader.read_on_poll_connections(&mut self.nodes, time_left);
             tokio::select! {
                 () = &mut shutdown => break,
-                () = pinger.watch_poll(slow_logs) => {}
+                () = pinger.watch_poll(self.read_after_poll(started + interval)) => {}
             }
 
             tokio::select! {
@@ -242,6 +251,25 @@ impl Poller {
                 () = &mut shutdown => break,
                 _ = ticks.tick() => {}
             }
+        }
+    }
+
+    /// Does the reads that need the connections of the polls, and starts to sample keys. It returns before the `next_poll`, because
+    /// interrupting a query would close its connection.
+    async fn read_after_poll(&mut self, next_poll: Instant) {
+        let time_left = || next_poll.saturating_duration_since(Instant::now());
+        let opt_ins = self.nodes.connector.cluster.opt_ins;
+
+        // The histograms come first, so that they have the same calls as INFO commandstats.
+        read_durations(&mut self.nodes, &mut self.history, time_left()).await;
+        self.slow_log_reader.read_on_poll_connections(&mut self.nodes, time_left()).await;
+        if opt_ins.client_stats {
+            self.client_stats_reader.read_due(&mut self.nodes, &mut self.history, time_left()).await;
+        }
+        if opt_ins.key_prefixes
+            && let Some(view) = &self.history.last_view
+        {
+            self.key_sampler.start_round(view, &self.nodes);
         }
     }
 
@@ -299,6 +327,7 @@ impl Poller {
         self.client_list_reader.collect_results(&mut self.history);
         self.blocked_client_reader.collect_results(&mut self.history);
         self.slow_log_reader.collect_results(&mut self.history);
+        self.key_sampler.collect_results(&mut self.history);
         self.endpoint_names.collect_results(&mut self.history.resolved_names);
         self.host_name_reader.collect_results(&mut self.history);
         let result = self.run_checks(snapshots).await;
@@ -384,6 +413,7 @@ impl Poller {
             (view, poll) = self.join(poll).await;
         }
 
+        view.skips_slow_commands = !slow;
         view.facts.uses_tls = self.nodes.connector.uses_tls();
         view.tls_options.clone_from(&self.tls_options);
         view.exporter_user.clone_from(&self.user_name);

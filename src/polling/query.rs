@@ -7,6 +7,7 @@
 
 #![allow(clippy::disallowed_methods, reason = "part of the shell: deadlines and response times need a clock")]
 
+mod arrival_time;
 mod auth;
 mod connect;
 mod connection;
@@ -22,6 +23,7 @@ mod node_client;
 mod open_files;
 mod open_wait;
 mod password_command;
+mod ping_timer;
 mod probe;
 mod probe_stream;
 mod protocol_detection;
@@ -40,5 +42,6 @@ pub use open_files::is_out_of_files;
 pub(crate) use open_wait::{GRACE, LOOK_INTERVAL, OpenWait, PingId};
 pub(crate) use probe::{Probe, ProbeResult};
 pub use reply_reader::ByteStream;
-pub(crate) use shared_connection::SharedConnection;
+pub(crate) use request::call;
+pub(crate) use shared_connection::{IdleConnection, SharedConnection};
 pub use tls::TlsClient;

@@ -11,6 +11,7 @@ pub mod counters;
 pub mod data_loss;
 pub mod failover;
 pub mod forecasts;
+pub mod histogram;
 pub mod load;
 pub mod membership;
 pub mod memory;
@@ -41,7 +42,7 @@ use serde::{Deserialize, Serialize};
 
 use addresses::HostNameTracker;
 use bus_queues::BusQueueTracker;
-use connections::NewConnectionTracker;
+use connections::{ClientGroupTracker, NewConnectionTracker};
 use counter_rates::CounterRateTracker;
 use data_loss::{
     AbsenceTracker, ClientWrites, DataLossTracker, FlushTracker, KeptKeyTracker, KeyHistory, LossFacts,
@@ -52,9 +53,9 @@ use failover::{
     TrafficTracker,
 };
 use forecasts::ForecastTracker;
-use load::{LoadTracker, SeriesTracker};
+use load::{LoadTracker, PingTimeTracker, SeriesTracker};
 use membership::{ForgottenNodes, SeparateClusters};
-use memory::{FullestSlotTracker, HitRateTracker};
+use memory::{FullestSlotTracker, HitRateTracker, KeyPrefixTracker};
 use migrations::{MigrateTracker, MigrationTracker, SlotTransferTracker, update_statuses};
 use node_states::{NodeStateTracker, WorkFacts};
 use node_trackers::NodeTrackers;
@@ -69,7 +70,7 @@ use rce_cluster::model::time::MonotonicTime;
 use rce_cluster::parse::blocked_clients::{BlockedClients, ListFailure};
 use rce_cluster::parse::slow_log::SlowLog;
 use replication::{FullSyncTracker, ReplicationTracker};
-use requests::{Conditions, HealthyRates, PauseTracker, RequestTracker, list_idle_ends};
+use requests::{CommandTracker, Conditions, HealthyRates, PauseTracker, RequestTracker, list_idle_ends};
 use restarts::RestartTracker;
 pub use resume::SHORT_ABSENCE;
 use rises::RiseTracker;
@@ -164,6 +165,14 @@ pub struct Trackers {
     write_pauses: PauseTracker,
     #[serde(skip)]
     pub rises: RiseTracker,
+    #[serde(skip)]
+    ping_times: PingTimeTracker,
+    #[serde(skip)]
+    pub commands: CommandTracker,
+    #[serde(skip)]
+    pub client_groups: ClientGroupTracker,
+    #[serde(skip)]
+    pub key_prefixes: KeyPrefixTracker,
 }
 
 impl Trackers {
@@ -325,6 +334,10 @@ impl Trackers {
             service: self.gaps.finish_poll(),
             loads,
             stalls: self.load.stalls.all.clone(),
+            ping_times: self.ping_times.update(view),
+            commands: self.commands.update(view, &requests),
+            client_groups: self.client_groups.update(view),
+            key_prefixes: self.key_prefixes.update(view),
             requests,
             request_errors: self.requests.sum_errors(),
             healthy_rates: self.healthy_rates.clone(),

@@ -1,7 +1,7 @@
 //! How busy each node is, with what, and how fast it replies. It also has the stalls, the hot slots, and the series for the
 //! charts of the status page.
 //!
-//! Other modules may read `NodeLoad` and the series, and find hot slots.
+//! Other modules may read `NodeLoad`, `PingTimes` and the series, and find hot slots.
 
 mod activity;
 mod background_flush;
@@ -11,6 +11,7 @@ mod facts;
 mod link_delays;
 mod packet_loss;
 mod paths;
+mod ping_times;
 mod reply_times;
 mod saturation;
 mod shard_series;
@@ -27,6 +28,8 @@ mod waits;
 pub use facts::{
     Activity, CommandTime, Delays, LinkDelay, NodeLoad, PacketLoss, SlowReplies, ThreadTime, TimeUse,
 };
+pub(super) use ping_times::PingTimeTracker;
+pub use ping_times::PingTimes;
 pub(super) use shard_series::SeriesTracker;
 pub use shard_series::facts::{Figure, MAX_PAUSE_INTERVALS, MAX_STEPS, Point, STEP_SECONDS, ShardSeries};
 pub use slot_rates::{HotSlot, find_hot_slots};

@@ -1,6 +1,6 @@
 //! The requests of applications: how many succeed, how many fail and with which error, what is usual, and paused writes.
 //!
-//! Other modules may read `NodeRequests` and `WritePauses`. With a `FallWatch`, they can find out whether the successful requests fell
+//! Other modules may read `NodeRequests`, `CommandTotals` and `WritePauses`. With a `FallWatch`, they can find out whether the successful requests fell
 //! when a symptom such as slow replies appeared.
 //!
 //! # The usual rate of requests
@@ -12,6 +12,9 @@
 mod attribution;
 mod baseline;
 mod calls;
+mod command_durations;
+mod command_totals;
+mod command_tracker;
 mod copied_keys;
 mod counters;
 mod error_priority;
@@ -32,6 +35,8 @@ mod tracker;
 mod whole_requests;
 mod write_pauses;
 
+pub use command_totals::{CommandTotal, CommandTotals};
+pub(super) use command_tracker::CommandTracker;
 pub use facts::{
     CommandRates, ErrorLevel, FailingRedirects, Failure, NodeRequests, RequestErrors, RequestFall,
     RequestRates, divide, serves_clients,

@@ -4,21 +4,21 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::bus_queues::BusQueue;
-use super::connections::NewConnections;
+use super::connections::{ClientGroups, NewConnections};
 use super::counter_rates::CounterRates;
 use super::data_loss::{
     Absence, ClientWrites, DataLoss, Flushes, KeptKeys, KeyHistory, MovedLoss, OrphanedKeys,
 };
 use super::failover::{FailedHandovers, HandoverRequests, Topology, TrafficAfterFailovers};
 use super::forecasts::Forecasts;
-use super::load::{HotSlot, NodeLoad, ShardSeries};
+use super::load::{HotSlot, NodeLoad, PingTimes, ShardSeries};
 use super::membership::SeparateClusters;
-use super::memory::{FullestSlot, HitRate};
+use super::memory::{FullestSlot, HitRate, KeyPrefixes};
 use super::migrations::{CallsByMigration, Transfers};
 use super::node_states::NodeStates;
 use super::node_trackers::NodeResults;
 use super::replication::{FullSyncs, ReplicationResults};
-use super::requests::{HealthyRates, NodeRequests, WritePauses};
+use super::requests::{CommandTotals, HealthyRates, NodeRequests, WritePauses};
 use super::slots::{ServiceRecord, SlotConflicts};
 use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_nodes::NodeId;
@@ -104,6 +104,14 @@ pub struct HistorySummary {
     pub loads: Vec<NodeLoad>,
     /// The recent stalls, oldest first.
     pub stalls: Vec<Stall>,
+    /// How long the PINGs have waited, for the nodes that get any.
+    pub ping_times: BTreeMap<NodeId, PingTimes>,
+    /// The calls and durations of each command in the whole cluster.
+    pub commands: Arc<CommandTotals>,
+    /// The connections of the whole cluster by user and name; empty without `client_stats`.
+    pub client_groups: ClientGroups,
+    /// The keys of the whole cluster by prefix; empty without `key_prefixes`.
+    pub key_prefixes: Arc<KeyPrefixes>,
     /// The requests of applications, by index of the member.
     pub requests: Vec<NodeRequests>,
     /// The failed requests and refused logins of all nodes since the exporter started, by error code. Nodes that have left still count.

@@ -20,6 +20,8 @@ pub enum ReplyFormat {
     Id,
     /// An integer.
     Integer,
+    /// An integer, or nil for a key that does not exist.
+    IntegerOrNil,
     /// An array.
     Array,
     /// An array, or nil if there is nothing to report.
@@ -39,9 +41,9 @@ impl ReplyFormat {
             }
             (Self::ClientRows, Reply::Bulk(text)) => text.starts_with(b"id="),
             (Self::Id, Reply::Bulk(text)) => text.len() == 40 && is_hex(text),
-            (Self::Integer, Reply::Int(_))
+            (Self::Integer | Self::IntegerOrNil, Reply::Int(_))
             | (Self::Array | Self::ArrayOrNil, Reply::Array(_))
-            | (Self::ArrayOrNil, Reply::Nil) => true,
+            | (Self::ArrayOrNil | Self::IntegerOrNil, Reply::Nil) => true,
             _ => false,
         }
     }

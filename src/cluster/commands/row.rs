@@ -48,6 +48,10 @@ pub struct OptIns {
     pub latency_stats: bool,
     /// Also query HOTKEYS GET. The names of keys are shown on the pages, in JSON and in the report of `check`.
     pub hot_keys: bool,
+    /// Export the connections and commands by user and client name.
+    pub client_stats: bool,
+    /// Export the keys and their memory by prefix, from samples.
+    pub key_prefixes: bool,
 }
 
 /// Copies the parsed result of a command from the `previous` snapshot of a node, if the `new` one lacks it. Returns whether it did.

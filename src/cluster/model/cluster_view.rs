@@ -109,6 +109,8 @@ pub struct ClusterView {
     pub exporter_user: Option<Arc<str>>,
     /// Whether the replies are from pasted text. If so, a member without a snapshot is only missing in that text, and need not be down.
     pub is_pasted: bool,
+    /// Whether this is a poll between two slow polls, so that most nodes were not sent the slow commands.
+    pub skips_slow_commands: bool,
     /// What this poll has read of the keys under `watched_keys`, in the order of the configuration.
     pub watched_keys: Vec<WatchedKey>,
     /// The id of each member with its index in `members`, sorted by id.

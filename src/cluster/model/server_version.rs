@@ -41,6 +41,8 @@ pub enum Feature {
     ReplicatedSlotMarks,
     /// `CLUSTER GETSLOTMIGRATIONS`.
     SlotMigrationLog,
+    /// Each slot has a hash table of its own. `CLUSTER GETKEYSINSLOT` then lists keys in random order, and `SCAN` goes slot by slot.
+    HashTableForEachSlot,
     /// `CLIENT NO-TOUCH`.
     NoTouch,
     /// A client with `CLIENT NO-TOUCH` can read a key of an open slot. Redis 8.0.6 and Valkey 8.1.1 crash at such a read, so this leaves
@@ -71,6 +73,7 @@ impl Feature {
             Self::LagWithoutRemovedEntries => (Some((7, 2)), None),
             Self::SkippedEntriesCountAsRead => (Some((7, 4)), Some((8, 1))),
             Self::LightPublishMessages | Self::ReplicatedSlotMarks => (None, Some((8, 0))),
+            Self::HashTableForEachSlot => (Some((7, 4)), Some((8, 0))),
             Self::SlotMigrationLog => (None, Some((9, 0))),
             Self::HiddenForeignKeys => (Some((8, 4)), None),
             Self::KindsOfSlotStats => (Some((8, 6)), None),

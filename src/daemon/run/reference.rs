@@ -7,7 +7,9 @@ use itertools::Itertools;
 
 use super::output::print_error;
 use crate::cli::Export;
-use rce_output::generators::{insert_acl_user, insert_configured_values, list_key_acl_lines};
+use rce_output::generators::{
+    insert_acl_user, insert_configured_values, list_key_acl_lines, list_sample_acl_lines,
+};
 use rce_output::status::render_plain_text;
 use rce_polling::config::{self, Cluster, Config, ConfigErrors, Sources};
 use rce_polling::poll::analysis_settings;
@@ -35,11 +37,11 @@ pub fn describe_checks(reference: &str, sources: &Sources) -> Result<String, Con
     Ok(insert_configured_values(reference, &Vec::from_iter(clusters)))
 }
 
-/// The reference of the permissions, followed by those for the keys that the configuration watches.
+/// The reference of the permissions, followed by those for the keys that the configuration watches or samples.
 pub fn describe_access(reference: &str, sources: &Sources) -> String {
     let config = load_if_given(sources).unwrap_or_else(|errors| {
         print_error(&format!(
-            "warning: watched keys are left out, because the configuration is invalid: {errors}"
+            "warning: watched keys and key prefixes are left out, because the configuration is invalid: {errors}"
         ));
         None
     });
@@ -51,7 +53,7 @@ pub fn describe_access(reference: &str, sources: &Sources) -> String {
     if lines.is_empty() {
         return reference;
     }
-    format!("{reference}\n## Permissions for your watched keys\n\n```{lines}```\n")
+    format!("{reference}\n## Permissions for your keys\n\n```{lines}```\n")
 }
 
 /// Inserts the configured user name into the ACL commands in `text`, if all clusters have the same user. The text then begins with
@@ -76,37 +78,53 @@ fn find_printable_user(cluster: &Cluster) -> Option<String> {
     cluster.credentials.read_user_name()
 }
 
-/// The commands that allow the watched keys of each cluster, with comments; empty if no key is watched.
+/// The commands that allow the watched keys and the key samples of each cluster, with comments; empty if no cluster has either.
 pub(super) fn render_key_permissions(clusters: &[Arc<Cluster>]) -> String {
     let mut text = String::new();
     for cluster in clusters {
-        let keys = &cluster.watched_keys;
-        if keys.is_empty() {
+        let has_watched_keys = !cluster.watched_keys.is_empty();
+        if !has_watched_keys && !cluster.opt_ins.key_prefixes {
             continue;
         }
 
         let name = &cluster.name;
-        let has_schedules = !cluster.watched_schedules.is_empty();
         let Some(user) = find_printable_user(cluster) else {
             text += &format!(
-                "\n# The watched keys of cluster {name} are left out, because its user name cannot be read, or may be a password.\n"
+                "\n# The keys of cluster {name} are left out, because its user name cannot be read, or may be a password.\n"
             );
             continue;
         };
 
-        text += &format!(
-            "\n# The watched keys of cluster {name}, for the user with which its configuration logs in. Run one of these lines on every node.\n\
-             # If the user may read all keys already (~*), it needs only the commands:\n"
-        );
-        for (servers, line) in list_key_acl_lines(&user, &[], has_schedules) {
-            text += &format!("# {servers}\n{line}\n");
+        // The watched keys come first, because Redis 6.2 refuses the rule for a key after that for all keys.
+        if has_watched_keys {
+            text += &render_watched_keys(cluster, &user);
         }
-        text += "# Any other user also needs the keys:\n";
-        for (servers, line) in list_key_acl_lines(&user, keys, has_schedules) {
-            text += &format!("# {servers}\n{line}\n");
+        if cluster.opt_ins.key_prefixes {
+            text += &format!(
+                "\n# The key prefixes of cluster {name}. Run one of these lines on every node. The user can then read the names and sizes of\n\
+                 # all keys, and no value. If it may read all keys already (~*), leave out the last rule.\n"
+            );
+            text += &render_lines(list_sample_acl_lines(&user));
         }
     }
     text
+}
+
+fn render_watched_keys(cluster: &Cluster, user: &str) -> String {
+    let has_schedules = !cluster.watched_schedules.is_empty();
+    format!(
+        "\n# The watched keys of cluster {}, for the user with which its configuration logs in. Run one of these lines on every node.\n\
+         # If the user may read all keys already (~*), it needs only the commands:\n{}\
+         # Any other user also needs the keys:\n{}",
+        cluster.name,
+        render_lines(list_key_acl_lines(user, &[], has_schedules)),
+        render_lines(list_key_acl_lines(user, &cluster.watched_keys, has_schedules)),
+    )
+}
+
+/// Writes each command below a comment with the servers that it is for.
+fn render_lines(lines: impl IntoIterator<Item = (&'static str, String)>) -> String {
+    lines.into_iter().map(|(servers, line)| format!("# {servers}\n{line}\n")).join("")
 }
 
 /// Loads the configuration if there is one. An invalid one from the environment only causes a warning, because the caller may not

@@ -5,6 +5,7 @@ pub(super) mod cluster_impact;
 pub(super) mod coverage;
 pub(super) mod evaluation;
 pub(super) mod groups;
+mod key_prefixes;
 mod node_service;
 pub(super) mod notes;
 mod queues;

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use super::family::Sample;
 use super::labels::{CommonLabels, SampleLabels, hash_label_values};
 use super::{EmitSample, Metric, MetricKind, SampleSource, SampleValue, SeriesSet, apply_scale};
 use rce_analysis::poll_result::PollResult;
@@ -68,13 +69,13 @@ impl ClusterSamples {
     }
 
     /// Emits the samples of the metric in this row of the table. If the result is stale, only cluster-wide metrics are emitted: the
-    /// counters, and the gauges that the alert rules read.
+    /// counters, the histograms, and the gauges that the alert rules read.
     pub(super) fn emit_metric(
         &self,
         row: usize,
         metric: &Metric,
         duplicates: Duplicates,
-        emit: &mut impl FnMut(&SampleLabels<'_>, SampleValue),
+        emit_sample: &mut impl FnMut(&SampleLabels<'_>, Sample<'_>),
     ) {
         if self.is_stale
             && metric.kind == MetricKind::Gauge
@@ -84,7 +85,18 @@ impl ClusterSamples {
         }
 
         let labels = SampleLabels { common: &self.cluster_labels, extra: &[] };
+        let emit = &mut |labels: &SampleLabels<'_>, value| emit_sample(labels, Sample::Value(value));
         match metric.source {
+            SampleSource::ClusterHistogramsBy(_, read) => read(&self.result, &mut |extra, histogram| {
+                emit_sample(&SampleLabels { extra, ..labels }, Sample::Histogram(histogram));
+            }),
+            SampleSource::NodeHistogram(read) => {
+                for (index, common) in &self.nodes {
+                    if let Some(histogram) = read(&self.result, &self.result.view.members[*index]) {
+                        emit_sample(&SampleLabels { common, extra: &[] }, Sample::Histogram(histogram));
+                    }
+                }
+            }
             SampleSource::Cluster(read) => {
                 if let Some(value) = read(&self.result) {
                     emit(&labels, value);

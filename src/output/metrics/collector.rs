@@ -11,7 +11,7 @@ use prometheus_client::encoding::DescriptorEncoder;
 use prometheus_client::registry::Registry;
 
 use super::cluster_samples::{ClusterSamples, Duplicates};
-use super::{ExpositionFormat, FamilyName, Metric, SeriesSet, all_metrics, encode_sample};
+use super::{ExpositionFormat, FamilyName, Metric, SeriesSet, all_metrics};
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::time::Now;
 
@@ -78,9 +78,9 @@ impl Scrape {
         let mut hash = FixedState::default().build_hasher();
         let mut has_samples = false;
         for cluster in self.list_clusters(row) {
-            cluster.emit_metric(row, ROWS[row].metric, Duplicates::Kept, &mut |labels, value| {
+            cluster.emit_metric(row, ROWS[row].metric, Duplicates::Kept, &mut |labels, sample| {
                 labels.add_to_hash(&mut hash);
-                value.add_to_hash(&mut hash);
+                sample.add_to_hash(&mut hash);
                 has_samples = true;
             });
         }
@@ -119,14 +119,14 @@ impl Collector for RowCollector {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> Result {
         for row in self.rows.clone() {
             let Row { metric, name, help } = &ROWS[row];
-            let name = FamilyName::parse(name);
+            let name = FamilyName::parse(name).with_kind(metric.kind);
 
             // The HELP and TYPE lines are written before the first sample, and omitted if there is none.
             let mut unopened = Some(&mut encoder);
             let mut family = None;
             let mut result = Ok(());
             for cluster in self.scrape.list_clusters(row) {
-                cluster.emit_metric(row, metric, Duplicates::Dropped, &mut |labels, value| {
+                cluster.emit_metric(row, metric, Duplicates::Dropped, &mut |labels, sample| {
                     if let Some(encoder) = unopened.take() {
                         match name.encode_descriptor(encoder, help) {
                             Ok(opened) => family = Some(opened),
@@ -135,7 +135,7 @@ impl Collector for RowCollector {
                     }
 
                     if let (Some(family), Ok(())) = (&mut family, result) {
-                        result = encode_sample(family, metric.kind, labels, value);
+                        result = sample.encode(family, metric.kind, labels);
                     }
                 });
             }

@@ -1,4 +1,4 @@
-//! Metrics by command. Exported only if `command_stats` or `latency_stats` is enabled in the configuration.
+//! Metrics by node and command. Exported only if `command_stats` or `latency_stats` is enabled in the configuration.
 
 use super::SampleSource::{KnownNodeBy, NodeBy};
 use super::{EmitSample, Metric, SampleValue};

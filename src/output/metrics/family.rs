@@ -7,6 +7,8 @@ use prometheus_client::encoding::{DescriptorEncoder, EncodeLabelSet, MetricEncod
 use prometheus_client::metrics::MetricType;
 use prometheus_client::registry::Unit;
 
+use rce_trackers::histogram::Histogram;
+
 /// Type of a metric.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MetricKind {
@@ -14,6 +16,8 @@ pub enum MetricKind {
     Gauge,
     /// Only goes up until the server restarts; the name ends in `_total`.
     Counter,
+    /// Counts durations in buckets; each series of it only goes up.
+    Histogram,
 }
 
 /// Value of a sample. Integers have their own variants so that they are written without loss of precision.
@@ -78,6 +82,7 @@ pub struct FamilyName<'a> {
 }
 
 impl<'a> FamilyName<'a> {
+    /// Splits the name of a gauge or a counter.
     pub fn parse(name: &'a str) -> Self {
         let (name, kind) = match name.strip_suffix("_total") {
             Some(name) => (name, MetricKind::Counter),
@@ -90,13 +95,22 @@ impl<'a> FamilyName<'a> {
         }
     }
 
+    /// Sets the kind, because no name shows that its metric is a histogram.
+    pub(super) fn with_kind(self, kind: MetricKind) -> Self {
+        Self { kind, ..self }
+    }
+
     /// Writes the lines HELP, TYPE and UNIT, and returns the encoder for the samples.
     pub fn encode_descriptor(
         &'a self,
         encoder: &'a mut DescriptorEncoder<'_>,
         help: &'a str,
     ) -> std::result::Result<MetricEncoder<'a>, Error> {
-        let kind = if self.kind == MetricKind::Counter { MetricType::Counter } else { MetricType::Gauge };
+        let kind = match self.kind {
+            MetricKind::Gauge => MetricType::Gauge,
+            MetricKind::Counter => MetricType::Counter,
+            MetricKind::Histogram => MetricType::Histogram,
+        };
         encoder.encode_descriptor(self.bare, help, self.unit.as_ref(), kind)
     }
 }
@@ -117,5 +131,43 @@ pub fn encode_sample(
             sample.encode_counter::<NoLabelSet, _, f64>(&n.unsigned_abs(), None)
         }
         (MetricKind::Counter, SampleValue::Float(n)) => sample.encode_counter::<NoLabelSet, _, f64>(&n, None),
+        (MetricKind::Histogram, _) => Err(Error),
+    }
+}
+
+/// One series of a gauge or a counter, or all series of one histogram.
+#[derive(Clone, Copy)]
+pub(super) enum Sample<'a> {
+    Value(SampleValue),
+    Histogram(&'a Histogram),
+}
+
+impl Sample<'_> {
+    #[inline]
+    pub(super) fn add_to_hash(self, hash: &mut impl Hasher) {
+        match self {
+            Self::Value(value) => value.add_to_hash(hash),
+            // Buckets only grow, so none can change while these two numbers stay.
+            Self::Histogram(histogram) => {
+                SampleValue::Uint(histogram.count()).add_to_hash(hash);
+                SampleValue::Float(histogram.sum).add_to_hash(hash);
+            }
+        }
+    }
+
+    pub(super) fn encode(
+        self,
+        family: &mut MetricEncoder<'_>,
+        kind: MetricKind,
+        labels: &impl EncodeLabelSet,
+    ) -> Result {
+        match self {
+            Self::Value(value) => encode_sample(family, kind, labels, value),
+            Self::Histogram(histogram) => {
+                let buckets = Vec::from_iter(histogram.list_buckets());
+                let mut series = family.encode_family(labels)?;
+                series.encode_histogram::<NoLabelSet>(histogram.sum, histogram.count(), &buckets, None)
+            }
+        }
     }
 }

@@ -89,6 +89,12 @@ pub(super) struct RawCluster {
     pub(super) latency_stats: bool,
     #[serde(deserialize_with = "units::switch")]
     pub(super) hot_keys: bool,
+    #[serde(deserialize_with = "units::switch")]
+    pub(super) client_stats: bool,
+    #[serde(deserialize_with = "units::switch")]
+    pub(super) key_prefixes: bool,
+    #[serde(deserialize_with = "units::text")]
+    pub(super) key_prefix_separator: Option<String>,
     /// `None` for a name that could not be read.
     pub(super) watched_keys: Vec<Option<Text>>,
     pub(super) watched_schedules: Vec<Option<Text>>,

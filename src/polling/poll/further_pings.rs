@@ -104,7 +104,7 @@ impl FurtherPings {
             }
             None => {
                 let Ok(permit) = CONNECTIONS.try_acquire() else { return false };
-                (NodeClient::new(target.clone(), Arc::clone(&self.connector)), permit)
+                (NodeClient::for_probes(target.clone(), Arc::clone(&self.connector)), permit)
             }
         };
 

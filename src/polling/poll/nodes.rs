@@ -10,6 +10,7 @@ use futures_util::StreamExt;
 use futures_util::stream::{FuturesUnordered, select};
 use itertools::izip;
 use tokio::sync::Semaphore;
+use tokio::time::timeout_at;
 
 use super::concurrency_limit::ConcurrencyLimit;
 use super::further_pings::is_short_of_places;
@@ -22,6 +23,7 @@ use rce_analysis::history::History;
 use rce_analysis::poll_result::{self, PollResult};
 use rce_cluster::commands::{CommandId, Replies};
 use rce_cluster::model::address::Target;
+use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::errors::ErrorCause;
 use rce_cluster::model::node_snapshot::NodeSnapshot;
@@ -156,7 +158,7 @@ impl Nodes {
         nodes
     }
 
-    /// Adds to each snapshot the number of PINGs and the late replies up to the time of the node's reply. If a late reply is not classified
+    /// Adds to each snapshot the number and the times of the PINGs, and the late replies up to the time of the node's reply. If a late reply is not classified
     /// yet, this waits briefly for the further PINGs.
     pub(super) async fn add_pings(&mut self, polled: &mut PolledNodes) {
         let deadline = Instant::now() + GRACE.min(self.settings.timeout / 4);
@@ -167,9 +169,56 @@ impl Nodes {
             {
                 tokio::time::sleep(LOOK_INTERVAL).await;
             }
-            let waits = client.idle.lock().take_waits(snapshot.queried_at.plus(snapshot.duration));
-            let lost = std::mem::take(&mut client.idle.lock().lost_requests);
-            snapshot.pings = Pings { sent: client.sent_pings, lost, waits };
+
+            let mut idle = client.idle.lock();
+            snapshot.pings = Pings {
+                sent: client.sent_pings,
+                lost: std::mem::take(&mut idle.lost_requests),
+                waits: idle.take_waits(snapshot.queried_at.plus(snapshot.duration)),
+                times: idle.take_ping_times(),
+            };
+        }
+    }
+
+    /// Whether a member has replied in the last poll, and has not refused this command on its connection.
+    pub(super) fn can_send(&self, member: &Member, command: CommandId) -> bool {
+        let client = member.replies_at().and_then(|target| self.clients.get(target));
+        client.is_some_and(|client| client.can_send(command))
+    }
+
+    /// Calls `read` for each of the `due` members with its value and the client of its polls, and passes each result to `add`. It returns
+    /// within the `time_left` until the next poll. An interrupted read closes its connection, so none starts in the last half of the timeout.
+    pub(super) async fn read_between_polls<'a, T, F: Future>(
+        &'a mut self,
+        due: Vec<(&Member, T)>,
+        nodes_at_once: usize,
+        time_left: Duration,
+        read: fn(&'a mut NodeClient, T) -> F,
+        mut add: impl FnMut(NodeId, F::Output),
+    ) {
+        let end = Instant::now() + time_left;
+        let latest_start = Instant::now() + time_left.saturating_sub(self.settings.timeout / 2);
+        let mut by_target = BTreeMap::new();
+        for (member, value) in due {
+            by_target.extend(member.replies_at().map(|target| (target, (member.id, value))));
+        }
+
+        let mut reads = Vec::new();
+        for (target, client) in &mut self.clients {
+            let Some((node, value)) = by_target.remove(target) else { continue };
+            reads.push(async move {
+                if Instant::now() >= latest_start {
+                    return None;
+                }
+                Some((node, timeout_at(end.into(), Box::pin(read(client, value))).await.ok()?))
+            });
+        }
+
+        let mut results = pin!(ConcurrencyLimit::new(nodes_at_once, self.settings.timeout).run_all(reads));
+        while let Some(result) = results.next().await {
+            if let Some((node, output)) = result {
+                add(node, output);
+            }
         }
     }
 

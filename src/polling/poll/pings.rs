@@ -1,11 +1,9 @@
-//! Sends PING between the polls to the nodes that serve clients, to measure stalls. Polls alone would miss most short stalls.
-//!
-//! Waking the process costs more than a PING. So all clusters send at the same ticks, and replies are read together.
+//! Sends PING between the polls to the nodes that serve clients, to measure stalls and the wait of a client. Polls alone would miss most
+//! short stalls. The replies of a tick are read together, because waking the process costs more than a PING.
 
 use std::panic::AssertUnwindSafe;
 use std::pin::pin;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::time::Duration;
 
 use futures_util::FutureExt;
@@ -15,17 +13,14 @@ use tokio::task::{JoinSet, unconstrained};
 use tokio::time::{sleep, timeout};
 
 use super::further_pings::{FurtherPings, WATCH_TIME};
+use super::ping_ticks::{self, Tick};
 use crate::panics::{choose_restart_pause, panic_message};
-use crate::query::{Connector, SharedConnection};
+use crate::query::{Connector, IdleConnection, SharedConnection};
 use crate::system_clock::now;
 use rce_cluster::model::address::Target;
 use rce_cluster::model::log_message;
 use rce_cluster::model::time::MonotonicTime;
 
-/// Microseconds between two ticks. The period does not divide a second, so that a scheduled job does not always fall between two PINGs.
-const TICK: u64 = 230_000;
-/// The most ticks between two PINGs to a node.
-const MAX_SPACING: usize = 7;
 /// The most nodes of a cluster that get a PING at each tick because they were late.
 const MAX_WATCHED: usize = 32;
 /// Number of other nodes with which a late node is compared. If they reply to PING meanwhile, the exporter's own network works.
@@ -39,9 +34,6 @@ const FIRST_LOOK: Duration = Duration::from_millis(1);
 
 /// If the task has run for this long without a panic, its next panic counts as the first in a row.
 const RECOVERY_TIME: Duration = Duration::from_secs(60);
-
-/// Number of nodes that get PINGs, in all clusters. It is global so that all clusters choose the same ticks.
-static ALL_NODES: AtomicUsize = AtomicUsize::new(0);
 
 /// A node whose late replies are examined.
 pub(super) struct PingedNode {
@@ -72,9 +64,9 @@ impl Pinger {
 
     pub(super) fn set_nodes(&self, nodes: Vec<PingedNode>) {
         let count = |nodes: &[PingedNode]| nodes.iter().filter(|node| node.is_measured).count();
-        ALL_NODES.fetch_add(count(&nodes), Relaxed);
+        let measured = count(&nodes);
         let previous = self.nodes.send_replace(nodes);
-        ALL_NODES.fetch_sub(count(&previous), Relaxed);
+        ping_ticks::replace_node_count(count(&previous), measured);
     }
 
     /// Runs the queries of a poll. If they take longer than `LONG_POLL`, it wakes the PING task, which examines the late replies.
@@ -131,7 +123,7 @@ async fn run(nodes: &watch::Receiver<Vec<PingedNode>>, long_poll: &Notify, conne
     // another.
     let is_path_shared = connector.cluster.address_map.is_empty();
     let mut further = FurtherPings::new(Arc::clone(connector));
-    let mut last_tick = 0;
+    let mut last_tick = Tick::default();
     let mut may_lack_replies = false;
 
     loop {
@@ -143,15 +135,14 @@ async fn run(nodes: &watch::Receiver<Vec<PingedNode>>, long_poll: &Notify, conne
             None
         };
 
-        let spacing = choose_spacing(ALL_NODES.load(Relaxed));
-        let tick = time.0 / TICK;
+        let tick = ping_ticks::advance_to(time);
         #[cfg(debug_assertions)]
-        if tick > last_tick {
+        if tick != last_tick {
             crate::fault_injection::panic_if_listed(&connector.cluster.name, " in pings");
         }
-        let sent = if tick / spacing > last_tick / spacing {
+        let sent = if tick.round != last_tick.round {
             ping_measured_nodes(&nodes.borrow())
-        } else if tick > last_tick {
+        } else if tick != last_tick {
             ping_watched_nodes(&nodes.borrow(), time)
         } else {
             0
@@ -164,8 +155,8 @@ async fn run(nodes: &watch::Receiver<Vec<PingedNode>>, long_poll: &Notify, conne
         }
 
         let has_watched_node = nodes.borrow().iter().any(|node| is_watched(node, time));
-        let next_tick = if has_watched_node { tick + 1 } else { (tick + 1).next_multiple_of(spacing) };
-        let until_next_tick = MonotonicTime(next_tick * TICK).duration_since(now());
+        let next_tick = if has_watched_node { tick.end } else { tick.round.end() };
+        let until_next_tick = next_tick.duration_since(now());
 
         // The task pauses for at least `FIRST_LOOK`, because only a real pause lets the runtime ask the kernel for replies.
         if let Some(until_next_look) = until_next_look {
@@ -227,35 +218,29 @@ fn compare_with_other_nodes(waiting: &[&PingedNode], nodes: &[PingedNode]) {
     }
 }
 
-/// The ticks between two PINGs to a node without recent waits: 1 for up to 4 nodes, 2 for 6 nodes, and 7 from 15 nodes on.
-/// In a large fleet, the PINGs then cost far less than the polls.
-fn choose_spacing(all_nodes: usize) -> u64 {
-    if all_nodes == 0 {
-        return MAX_SPACING as u64;
-    }
-    ((all_nodes - 1) / 2).clamp(1, MAX_SPACING) as u64
-}
-
 /// Whether a node was late recently, and so gets a PING at each tick.
 fn is_watched(node: &PingedNode, now: MonotonicTime) -> bool {
     node.is_measured && now.duration_since(node.connection.lock().waited_at) < WATCH_TIME
 }
 
-/// Sends PING to all measured nodes, and returns the number of PINGs sent.
+/// Sends the regular PING to all measured nodes, and returns the number of PINGs sent.
 fn ping_measured_nodes(nodes: &[PingedNode]) -> usize {
-    send_pings(nodes.iter().filter(|node| node.is_measured))
+    send_pings(nodes.iter().filter(|node| node.is_measured), IdleConnection::send_timed_ping)
 }
 
 /// Sends PING to the nodes that were late recently, and returns the number of PINGs sent.
 fn ping_watched_nodes(nodes: &[PingedNode], now: MonotonicTime) -> usize {
-    send_pings(nodes.iter().filter(|node| is_watched(node, now)).take(MAX_WATCHED))
+    send_pings(nodes.iter().filter(|node| is_watched(node, now)).take(MAX_WATCHED), IdleConnection::send_ping)
 }
 
 /// Sends PING to each node whose connection is free, and returns the number of PINGs sent.
-fn send_pings<'a>(nodes: impl Iterator<Item = &'a PingedNode>) -> usize {
+fn send_pings<'a>(
+    nodes: impl Iterator<Item = &'a PingedNode>,
+    send: fn(&mut IdleConnection) -> bool,
+) -> usize {
     let mut sent = 0;
     for node in nodes {
-        let is_sent = node.connection.lock().send_ping();
+        let is_sent = send(&mut node.connection.lock());
         if is_sent {
             sent += 1;
         }

@@ -135,8 +135,9 @@ impl KeyReader {
             };
 
             let known = self.clients.remove(&node).filter(|client| *client.target() == snapshot.target);
-            let mut client = known
-                .unwrap_or_else(|| NodeClient::new(snapshot.target.clone(), Arc::clone(&self.connector)));
+            let mut client = known.unwrap_or_else(|| {
+                NodeClient::for_probes(snapshot.target.clone(), Arc::clone(&self.connector))
+            });
             self.tasks.spawn(async move {
                 // The future is boxed. An idle socket keeps the waker of its last query, and would thereby keep the memory of an unboxed
                 // future.

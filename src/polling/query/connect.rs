@@ -11,8 +11,9 @@ use secrecy::SecretString;
 use socket2::{SockRef, TcpKeepalive};
 use tokio::net::TcpStream;
 
+use super::arrival_time::TimedSocket;
 use super::auth::{Login, list_logins};
-use super::connection::Connection;
+use super::connection::{Connection, OpenStream};
 use super::connection_totals::ConnectionTotals;
 use super::deadline::{Deadline, QueryStep};
 use super::open_files::{classify_out_of_files, create_tcp_socket, create_unix_socket};
@@ -20,7 +21,6 @@ use super::password_command::PasswordCommand;
 use super::protocol_detection::{
     plain_port_error, probe_for_resp, probe_for_tls, probe_with_ping, tls_port_error,
 };
-use super::reply_reader::ByteStream;
 use super::request::Request;
 use super::tls::{HandshakeError, TlsClient};
 use super::tls_fallback::TlsFallback;
@@ -29,7 +29,6 @@ use crate::dns::Resolver;
 use crate::exporter_metrics::ClusterCounters;
 use rce_cluster::model::address::{Address, Target};
 use rce_cluster::model::errors::{ClassifiedError, ErrorCause, QueryError};
-use rce_cluster::model::node_snapshot::CertificateExpiry;
 
 /// An idle connection sends a TCP keepalive after this long, so that firewalls do not drop it, and a dead connection is detected.
 const KEEPALIVE: Duration = Duration::from_secs(30);
@@ -173,8 +172,8 @@ impl Connector {
         addresses: &mut Vec<SocketAddr>,
         deadline: Deadline,
     ) -> Result<Connection, ClassifiedError> {
-        let (stream, certificate_expiry) = self.open_stream(target, addresses, deadline).await?;
-        Ok(Connection::new(stream, Request::greeting(login), certificate_expiry))
+        let opened = self.open_stream(target, addresses, deadline).await?;
+        Ok(Connection::new(opened, Request::greeting(login)))
     }
 
     /// Opens a stream. TLS is used for TCP targets if the cluster has it, never for unix sockets. `addresses` are those
@@ -185,7 +184,7 @@ impl Connector {
         addresses: &mut Vec<SocketAddr>,
         deadline: Deadline,
     ) -> Result<OpenStream, ClassifiedError> {
-        let opened: OpenStream = match (target, self.current_tls()) {
+        let opened = match (target, self.current_tls()) {
             // Port 0 means that the node has no port for this kind of connection: no plain port, or no TLS port.
             (Target::Tcp(Address { port: 0, .. }), None) => {
                 return Err(QueryError::Tls("the node accepts only connections with TLS".to_owned()).into());
@@ -201,7 +200,7 @@ impl Connector {
                         .unwrap_or_else(|| QueryError::Connect(error.to_string()).with_cause(cause))
                 })?;
                 self.totals.update(target, |totals| totals.connections += 1);
-                (Box::new(stream), CertificateExpiry::default())
+                OpenStream::new(stream)
             }
             (Target::Tcp(address), None) => {
                 without_tls(self.connect_tcp(address, addresses, deadline).await?)
@@ -209,7 +208,7 @@ impl Connector {
             (Target::Tcp(address), Some(tls)) => self.connect_tls(tls, address, addresses, deadline).await?,
         };
 
-        self.totals.update(target, |totals| totals.certificate_expiry = opened.1);
+        self.totals.update(target, |totals| totals.certificate_expiry = opened.certificate_expiry);
         Ok(opened)
     }
 
@@ -222,6 +221,7 @@ impl Connector {
         deadline: Deadline,
     ) -> Result<OpenStream, ClassifiedError> {
         let stream = self.connect_tcp(address, addresses, deadline).await?;
+        let socket = TimedSocket::from_stream(&stream);
         let is_ambiguous = self.cluster.tls.as_ref().is_some_and(|tls| tls.is_ambiguous);
         let target = Target::Tcp(address.clone());
         let may_be_plain = is_ambiguous || self.may_be_wrong_seed(&target);
@@ -240,7 +240,9 @@ impl Connector {
         };
 
         let error = match deadline.run(QueryStep::Handshake, handshake).await? {
-            Ok((stream, certificate_expiry)) => return Ok((Box::new(stream), certificate_expiry)),
+            Ok((stream, certificate_expiry)) => {
+                return Ok(OpenStream { socket, certificate_expiry, ..OpenStream::new(stream) });
+            }
             Err(HandshakeError { reason, expired_at }) => {
                 if expired_at.is_some() {
                     self.totals.update(&target, |totals| totals.certificate_expiry.server = expired_at);
@@ -288,11 +290,8 @@ impl Connector {
     }
 }
 
-/// A stream, and the dates of its certificates.
-type OpenStream = (Box<dyn ByteStream>, CertificateExpiry);
-
 fn without_tls(stream: TcpStream) -> OpenStream {
-    (Box::new(stream), CertificateExpiry::default())
+    OpenStream { socket: TimedSocket::from_stream(&stream), ..OpenStream::new(stream) }
 }
 
 /// Sends a PING without TLS on a new connection. Returns whether a server replies before the deadline.

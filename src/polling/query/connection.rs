@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use futures_util::FutureExt;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
+use super::arrival_time::TimedSocket;
 use super::deadline::{Deadline, QueryStep};
 use super::disconnect_reason::disconnect_reason;
 use super::last_replies::LastReplies;
@@ -26,10 +27,26 @@ const CERTIFICATE_CHECK: Duration = Duration::from_secs(3600);
 /// Memory that the replies to one request for watched keys may need, in bytes. It holds a thousand consumer groups with long names.
 const KEY_MEMORY_LIMIT: usize = 2 << 20;
 
+/// A stream to a node on which nothing was sent yet.
+pub(super) struct OpenStream {
+    pub(super) stream: Box<dyn ByteStream>,
+    /// The socket of `stream`, if the kernel times the arrival of its replies.
+    pub(super) socket: Option<TimedSocket>,
+    pub(super) certificate_expiry: CertificateExpiry,
+}
+
+impl OpenStream {
+    /// Wraps a stream without timestamps and certificates.
+    pub(super) fn new(stream: impl ByteStream + 'static) -> Self {
+        Self { stream: Box::new(stream), socket: None, certificate_expiry: CertificateExpiry::default() }
+    }
+}
+
 /// An open connection to a node. It is only read while a reply is expected. So bytes that a node sends without a request stay in the
 /// socket, and use none of the exporter's memory.
 pub(super) struct Connection {
     stream: Box<dyn ByteStream>,
+    socket: Option<TimedSocket>,
     /// The commands that begin the next request: AUTH and CLIENT SETNAME on a new connection, and none afterwards.
     greeting: Request,
     requests: u64,
@@ -67,6 +84,8 @@ pub(super) enum Commands<'a> {
     KeyCount(&'a [u16]),
     /// CLUSTER SLOT-STATS from the first slot to the last.
     SlotStatistics(u16, u16),
+    /// Calls of one command, each with arguments of its own.
+    Calls(CommandId, &'a [redis::Cmd]),
     /// Commands for watched keys.
     Keys(&'a [KeyCall]),
 }
@@ -95,12 +114,12 @@ impl From<ClassifiedError> for QueryFailure {
 impl Connection {
     /// Wraps an open stream. `greeting` is sent with the first request.
     pub(super) fn new(
-        stream: Box<dyn ByteStream>,
+        OpenStream { stream, socket, certificate_expiry }: OpenStream,
         greeting: Request,
-        certificate_expiry: CertificateExpiry,
     ) -> Self {
         Self {
             stream,
+            socket,
             greeting,
             requests: 0,
             is_broken: false,
@@ -148,6 +167,11 @@ impl Connection {
         !self.is_broken
     }
 
+    /// When the kernel has received the next unread byte; `None` if there is none, or if it has no timestamp.
+    pub(super) fn peek_arrival(&self) -> Option<WallTime> {
+        self.socket?.peek_arrival()
+    }
+
     /// Reads as much of the reply to the last PING as has arrived.
     pub(super) fn read_pong(&mut self) -> PingState {
         if self.ping != PingState::Sent {
@@ -189,6 +213,7 @@ impl Connection {
                 request.add(CommandId::DbSize);
             }
             Commands::SlotStatistics(first, last) => request.add_slot_statistics(first, last),
+            Commands::Calls(id, calls) => request.add_calls(id, calls),
             Commands::Keys(calls) => request.add_key_calls(calls),
         }
 
@@ -283,7 +308,8 @@ mod tests {
     fn connection(server: Option<f64>, exporter: Option<f64>) -> Connection {
         let [server, exporter] = [server, exporter].map(|end| Some(WallTime::from_seconds(1000.0 + end?)));
         let (stream, _) = tokio::io::duplex(64);
-        Connection::new(Box::new(stream), Request::default(), CertificateExpiry { server, exporter })
+        let certificate_expiry = CertificateExpiry { server, exporter };
+        Connection::new(OpenStream { certificate_expiry, ..OpenStream::new(stream) }, Request::default())
     }
 
     #[test]
@@ -305,8 +331,7 @@ mod tests {
     #[tokio::test]
     async fn reuses_connection_only_if_there_is_nothing_to_read() {
         let (client, mut server) = tokio::io::duplex(64);
-        let new =
-            |stream| Connection::new(Box::new(stream), Request::default(), CertificateExpiry::default());
+        let new = |stream| Connection::new(OpenStream::new(stream), Request::default());
         let mut connection = new(client);
         assert!(connection.probe_for_reuse(0.0));
 
@@ -322,8 +347,7 @@ mod tests {
     #[tokio::test]
     async fn request_skips_the_rest_of_the_reply_to_an_earlier_ping() {
         let (client, mut server) = tokio::io::duplex(256);
-        let mut connection =
-            Connection::new(Box::new(client), Request::default(), CertificateExpiry::default());
+        let mut connection = Connection::new(OpenStream::new(client), Request::default());
 
         assert!(connection.send_ping());
         assert!(!connection.send_ping());
@@ -342,8 +366,7 @@ mod tests {
     #[tokio::test]
     async fn does_not_reuse_connection_after_excess_reply() {
         let (client, mut server) = tokio::io::duplex(64);
-        let mut connection =
-            Connection::new(Box::new(client), Request::default(), CertificateExpiry::default());
+        let mut connection = Connection::new(OpenStream::new(client), Request::default());
         let request = connection.next_request(Commands::Only(&[]));
         server.write_all(b"+PONG\r\n:1\r\n").await.unwrap();
 

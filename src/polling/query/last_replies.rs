@@ -2,6 +2,7 @@
 
 use crate::schedule::RETRY_AFTER_REFUSAL;
 use rce_cluster::commands::{COMMANDS, CommandId, CommandReply, Frequency, Need};
+use rce_cluster::model::errors::QueryError;
 use rce_cluster::model::reply::Reply;
 use rce_cluster::model::time::MonotonicTime;
 
@@ -35,6 +36,18 @@ impl LastReplies {
     /// Whether an optional command is left out because the user lacks the permission.
     pub(super) fn is_denied(&self, id: CommandId) -> bool {
         id.definition().need == Need::Optional && self.get(id).is_some_and(is_denial)
+    }
+
+    /// Whether the server lacks a command, or the user lacks its permission.
+    pub(super) fn is_refused(&self, id: CommandId) -> bool {
+        self.get(id).is_some_and(is_refusal)
+    }
+
+    /// Records a reply that was no part of a poll, if it refuses its command.
+    pub(super) fn record_refusal(&mut self, reply: &CommandReply) {
+        if is_refusal(&reply.reply) {
+            self.0[reply.command as usize] = LastReply::Kept(reply.clone());
+        }
     }
 
     /// Makes the commands due again that were denied more than `RETRY_AFTER_REFUSAL` ago, except ACL USERS: see [`super::refused_users`].
@@ -84,6 +97,11 @@ impl LastReplies {
 
 fn is_denial(reply: &Reply) -> bool {
     matches!(reply, Reply::Error { code, .. } if code == "NOPERM")
+}
+
+fn is_refusal(reply: &Reply) -> bool {
+    is_denial(reply)
+        || matches!(reply, Reply::Error { code, text } if QueryError::is_unsupported_reply(code, text))
 }
 
 /// Whether a reply is kept for later polls. Errors are kept, and so are the replies to commands that not every poll sends, unless their

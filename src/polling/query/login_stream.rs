@@ -20,7 +20,7 @@ impl Connector {
         let mut deadline = Deadline::after(Instant::now(), self.timeout);
         deadline.timeout = write_timeout;
         match self.open_stream(target, &mut Vec::new(), deadline).await {
-            Ok((stream, ..)) => Ok(stream),
+            Ok(opened) => Ok(opened.stream),
             Err(ClassifiedError { error: QueryError::Timeout { during, .. }, .. }) => {
                 Err(QueryError::Timeout { during, after_ms: self.timeout.as_millis() as u64 })
             }

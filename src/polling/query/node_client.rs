@@ -45,7 +45,7 @@ pub struct NodeClient {
     commands: u64,
     /// Until when the optional commands with long replies are left out.
     long_replies_paused_until: Option<Instant>,
-    /// Whether this client only examines late replies, or reads watched keys. Its connections and commands then count as those of a probe.
+    /// Whether this client only examines late replies, or reads keys. Its connections and commands then count as those of a probe.
     is_probe: bool,
     refused_users: RefusedUsers,
 }
@@ -66,6 +66,11 @@ impl NodeClient {
         }
     }
 
+    /// Creates a client whose connections do not count as those of the polls.
+    pub(crate) fn for_probes(target: Target, connector: Arc<Connector>) -> Self {
+        Self { is_probe: true, ..Self::new(target, connector) }
+    }
+
     /// The address or socket to which the client connects.
     pub fn target(&self) -> &Target {
         &self.target
@@ -74,6 +79,10 @@ impl NodeClient {
     /// Whether the client has an open connection.
     pub fn is_connected(&self) -> bool {
         self.idle.lock().connection.is_some()
+    }
+
+    pub(crate) fn disconnect(&mut self) {
+        self.idle.lock().connection = None;
     }
 
     /// Number of commands that the node has replied to.
@@ -154,9 +163,8 @@ impl NodeClient {
         Ok(Some(statistics))
     }
 
-    /// Sends commands for watched keys, and returns one reply for each. The client must not be that of the polls.
+    /// Sends commands for watched keys, and returns one reply for each. The client must be one [`Self::for_probes`].
     pub(crate) async fn read_keys(&mut self, calls: &[KeyCall]) -> Result<Vec<Reply>, QueryError> {
-        self.is_probe = true;
         let result = self.send(Commands::Keys(calls)).await;
 
         self.report_probe_commands();
@@ -165,7 +173,8 @@ impl NodeClient {
         Ok(result.map_err(|failure| failure.reason.error)?.key_replies)
     }
 
-    fn report_probe_commands(&mut self) {
+    /// Adds the commands since the last call to those of the exporter, for a client that is not that of the polls.
+    pub(crate) fn report_probe_commands(&mut self) {
         let commands = std::mem::take(&mut self.commands);
         self.connector.totals.update(&self.target, |totals| totals.probe_commands += commands);
     }
@@ -182,9 +191,27 @@ impl NodeClient {
         Some(responses.command_replies.pop()?.reply)
     }
 
+    /// Sends calls of one command, and returns one reply for each; `None` if the query fails. The error is dropped, because it could quote
+    /// users' data. The connection remembers if the node refuses the command.
+    pub(crate) async fn send_calls(
+        &mut self,
+        id: CommandId,
+        calls: &[redis::Cmd],
+    ) -> Option<Vec<Arc<Reply>>> {
+        let replies = self.send(Commands::Calls(id, calls)).await.ok()?.command_replies;
+        if let Some(connection) = &mut self.idle.lock().connection {
+            connection.last_replies.record_refusal(replies.first()?);
+        }
+        Some(replies.into_iter().map(|reply| reply.reply).collect())
+    }
+
+    /// Whether the client has a connection on which the node has not refused this command.
+    pub(crate) fn can_send(&self, id: CommandId) -> bool {
+        self.idle.lock().connection.as_ref().is_some_and(|connection| !connection.last_replies.is_refused(id))
+    }
+
     /// Sends only the PING that ends each request; `None` if there is no reply within `timeout`.
     pub(crate) async fn ping(&mut self, timeout: Duration) -> Option<RoundTrip> {
-        self.is_probe = true;
         let deadline = Deadline::after(Instant::now(), timeout);
         let timing = self.send_before(Commands::Only(&[]), deadline).await.ok()?.timing;
         self.report_probe_commands();
@@ -347,7 +374,7 @@ impl NodeClient {
         };
         let has_replied =
             self.send_over(Box::new(connection), Commands::Only(&[CommandId::Ping]), deadline).await.is_ok();
-        self.idle.lock().connection = None;
+        self.disconnect();
         has_replied
     }
 

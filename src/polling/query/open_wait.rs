@@ -109,6 +109,11 @@ impl OpenWait {
         self.list_replies().next().is_some()
     }
 
+    /// The last time at which all replies were certainly missing.
+    pub(super) fn missing_until(&self) -> MonotonicTime {
+        self.wait.end
+    }
+
     /// The time for which all replies were certainly missing, minus the usual round-trip time.
     pub(super) fn measure_delay(&self) -> Duration {
         self.wait.end.duration_since(self.wait.start).saturating_sub(self.path)

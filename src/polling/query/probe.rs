@@ -66,7 +66,7 @@ impl Probe {
     async fn connect(&self, login: Option<&Login>) -> ProbeResult {
         let started = Instant::now();
         let deadline = Deadline::after(started, self.connector.timeout);
-        let (stream, ..) = self.connector.open_stream(&self.target, &mut Vec::new(), deadline).await?;
+        let stream = self.connector.open_stream(&self.target, &mut Vec::new(), deadline).await?.stream;
         let recording = Arc::new(Mutex::default());
         let stream = ProbeStream::new(stream, Arc::clone(&recording));
         let has_reply =

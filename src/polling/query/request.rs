@@ -117,6 +117,12 @@ impl Request {
         }
     }
 
+    pub(super) fn add_calls(&mut self, id: CommandId, calls: &[redis::Cmd]) {
+        for call in calls {
+            self.push(call, ExpectedReply::Command(id));
+        }
+    }
+
     pub(super) fn add_key_calls(&mut self, calls: &[KeyCall]) {
         let mut command = redis::Cmd::new();
         for call in calls {
@@ -198,6 +204,13 @@ impl Request {
         }
         Ok(Responses { timing, command_replies, slot_keys, key_replies })
     }
+}
+
+/// A command of the table, followed by these arguments.
+pub(crate) fn call(id: CommandId, arguments: impl redis::ToRedisArgs) -> redis::Cmd {
+    let mut call = command(id.definition().args);
+    call.arg(arguments);
+    call
 }
 
 pub(super) fn command(words: &[&str]) -> redis::Cmd {

@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use super::connection::{Connection, PingState};
 use super::open_wait::{OpenWait, RoundTrip};
-use crate::system_clock::now;
+use super::ping_timer::{PingTimer, SendTimes};
+use crate::system_clock::{now, wall_time};
 use rce_cluster::model::node_snapshot::pings::{Scope, Wait};
 use rce_cluster::model::time::MonotonicTime;
 
@@ -49,6 +50,7 @@ pub(crate) struct IdleConnection {
     /// Number of requests that have probably lost a packet, since the last poll. They were late by `LONG_DELAY` or more, while a later PING
     /// on a further connection got its reply.
     pub(crate) lost_requests: u64,
+    timer: PingTimer,
 }
 
 impl IdleConnection {
@@ -60,6 +62,28 @@ impl IdleConnection {
             self.start_wait();
         }
         is_sent
+    }
+
+    /// Sends one of the regular PINGs, whose times are exported. Returns whether the PING was sent. Other PINGs are not timed, because they
+    /// are more frequent while a node is slow.
+    pub(crate) fn send_timed_ping(&mut self) -> bool {
+        let started_at = now();
+        if self.wait.is_some() {
+            self.timer.add_held_up(started_at);
+            return false;
+        }
+
+        let wall_time = wall_time();
+        let is_sent = self.send_ping();
+        if is_sent {
+            self.timer.start(SendTimes { started_at, wall_time, ended_at: now() });
+        }
+        is_sent
+    }
+
+    /// Takes the times of the regular PINGs.
+    pub(crate) fn take_ping_times(&mut self) -> Vec<Duration> {
+        self.timer.take_times()
     }
 
     /// Reads a reply that has arrived. The runtime must have asked the kernel for replies since the last call.
@@ -76,7 +100,15 @@ impl IdleConnection {
         let Some(connection) = self.connection.as_mut().filter(|it| it.ping == PingState::Sent) else {
             return;
         };
+
+        if self.timer.is_running()
+            && let Some(arrived_at) = connection.peek_arrival()
+        {
+            // The clock is read again, because the reply can be newer than `now`.
+            self.timer.add_arrival(arrived_at, self::now());
+        }
         if connection.read_pong() != PingState::Sent {
+            self.timer.give_up_timestamp();
             let replied_at = (!connection.is_broken).then_some(now);
             self.end_request(replied_at);
         }
@@ -102,6 +134,7 @@ impl IdleConnection {
     /// the query.
     pub(super) fn take_for_query(&mut self, certificate_seconds: f64) -> Option<Box<Connection>> {
         self.read_pong(now());
+        self.timer.give_up_timestamp();
         self.connection.take_if(|connection| !connection.probe_for_reuse(certificate_seconds));
         match self.connection {
             Some(_) => self.start_wait(),
@@ -137,6 +170,7 @@ impl IdleConnection {
         let wait = self.wait.as_ref()?.decide()?;
         let open = self.wait.take()?;
         self.replied_at = wait.end;
+        self.timer.end_wait(wait, open.missing_until(), self.path);
         if wait.scope == Scope::OneConnection || open.measure_delay() >= LONG_DELAY {
             self.waits.push(wait);
             self.waited_at = wait.end;

@@ -14,6 +14,10 @@ pub(super) struct Calls<'a> {
     pub(super) rejected: f64,
     /// Whether any call has succeeded since the server started.
     pub(super) has_ever_succeeded: bool,
+    /// The calls that ran since the server started.
+    pub(super) lifetime_calls: u64,
+    /// The time of one of the calls that ran, in microseconds.
+    pub(super) mean_micros: f64,
 }
 
 pub(super) fn list_calls<'a>(now: &'a CommandCounts, before: &CommandCounts, span: Span) -> Vec<Calls<'a>> {
@@ -34,6 +38,8 @@ pub(super) fn list_calls<'a>(now: &'a CommandCounts, before: &CommandCounts, spa
             failed: failed as f64,
             rejected: rejected as f64,
             has_ever_succeeded: now.count(CallField::Calls) > now.count(CallField::Failed),
+            lifetime_calls: now.count(CallField::Calls),
+            mean_micros: count(CallField::Micros) as f64 / executed.max(1) as f64,
         });
     }
     calls

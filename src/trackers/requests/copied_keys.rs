@@ -2,8 +2,11 @@
 //!
 //! `DUMP` and `RESTORE` never count as requests. But such a tool also sends lookups such as `PTTL` and `EXISTS`, which applications use,
 //! too. So one call of each lookup is subtracted for each copied key, and the remaining calls count as requests.
+//! In the same way, `MEMORY USAGE` shows the calls of `SCAN` with which any exporter has sampled keys.
 
+use super::calls::Calls;
 use super::reading::Growth;
+use rce_cluster::model::key_sample::MIN_KEYS_PER_SCAN;
 
 /// The commands that copy a key, each with the lookups that a tool sends for that key.
 const LOOKUPS: [(&str, &[&str]); 2] = [("dump", &["scan", "pttl", "pexpiretime"]), ("restore", &["exists"])];
@@ -15,15 +18,30 @@ pub(super) fn count_rejected_copies(growth: &Growth<'_>) -> f64 {
     copies.map(|calls| calls.rejected).sum()
 }
 
-pub(super) fn remove_lookups_of_copies(growth: &mut Growth<'_>) {
-    let Some(commands) = &mut growth.commands else { return };
+/// Removes the calls with which tools find the keys that they copy or measure.
+pub(super) fn remove_lookups_of_tools(commands: &mut [Calls<'_>]) {
     for (copy, lookups) in LOOKUPS {
-        let Some(keys) = commands.iter().find(|calls| &**calls.name == copy).map(|calls| calls.executed)
-        else {
-            continue;
-        };
-        for calls in commands.iter_mut().filter(|calls| lookups.contains(&&**calls.name)) {
-            calls.executed -= keys.min(calls.executed - calls.failed).max(0.0);
-        }
+        remove_calls(commands, lookups, count_calls(commands, &[copy]));
+    }
+
+    // Redis 6.2 has one line for all subcommands.
+    let measured_keys = count_calls(commands, &["memory|usage", "memory"]);
+    if measured_keys > 0.0 {
+        remove_calls(commands, &["scan"], (measured_keys / MIN_KEYS_PER_SCAN as f64).floor() + 1.0);
+    }
+}
+
+fn count_calls(commands: &[Calls<'_>], names: &[&str]) -> f64 {
+    commands.iter().filter(|calls| names.contains(&&**calls.name)).map(|calls| calls.executed).sum()
+}
+
+/// Removes up to `most` successful calls of each of the named commands.
+fn remove_calls(commands: &mut [Calls<'_>], names: &[&str], most: f64) {
+    if most <= 0.0 {
+        return;
+    }
+
+    for calls in commands.iter_mut().filter(|calls| names.contains(&&**calls.name)) {
+        calls.executed -= most.min(calls.executed - calls.failed).max(0.0);
     }
 }

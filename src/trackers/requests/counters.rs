@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::attribution::measure_requests;
 use super::baseline::Baseline;
-use super::copied_keys::remove_lookups_of_copies;
+use super::copied_keys::remove_lookups_of_tools;
 use super::facts::{
     CommandRates, FailingRedirects, NodeRequests, RequestErrors, RequestRates, Successes, divide,
 };
@@ -268,6 +268,6 @@ fn measure_between(
 ) -> RequestRates {
     let mut growth = later.measure_growth_since(earlier, span, &limits.ignored_error_codes);
     remove_ignored_errors(&mut growth, &limits.ignored_error_commands);
-    remove_lookups_of_copies(&mut growth);
+    remove_lookups_of_tools(growth.commands.as_deref_mut().unwrap_or_default());
     measure_requests(&growth, &baseline.commands)
 }

@@ -138,10 +138,12 @@ fn find_key_command(sample: &Sample) -> Option<KeyCommand> {
     KeyCommand::ALL.into_iter().find(|command| command.is_counted_as(name))
 }
 
-/// Whether exporters may have sent all the `calls` per second of a command. The commands that count keys may have any rate, and other
+/// Whether exporters may have sent all the `calls` per second of a command. The commands that count or sample keys may have any rate, and other
 /// commands of exporters fewer than 10 calls per second.
 fn may_be_own(name: &str, calls: f32) -> bool {
     let is_same = |args: &[&str]| name.split('|').zip(args).all(|(word, arg)| word.eq_ignore_ascii_case(arg));
-    [CommandId::CountKeysInSlot, CommandId::DbSize].iter().any(|id| is_same(id.definition().args))
+    [CommandId::CountKeysInSlot, CommandId::DbSize, CommandId::KeysInSlot, CommandId::MemoryUsage]
+        .iter()
+        .any(|id| is_same(id.definition().args))
         || (calls < ITEMS.floor && COMMANDS.iter().any(|command| is_same(command.args)))
 }

@@ -70,8 +70,9 @@ impl MetricJudge {
         let is_of_cluster = |name: &str| !name.starts_with("node_") && !name.starts_with("stream_");
         for metric in all_metrics().filter(|it| it.kind == MetricKind::Counter && is_of_cluster(it.name)) {
             let Some(now) = read_metric(result, metric.name, None) else {
-                // Some servers do not count their errors.
-                assert_eq!(metric.name, "request_errors_total");
+                // Some servers do not count their errors. Commands and clients have no series until they are seen.
+                let may_be_absent = ["request_errors_total", "command_calls_total", "client_commands_total"];
+                assert!(may_be_absent.contains(&metric.name), "{} is absent", metric.name);
                 continue;
             };
             let before = self.counters.insert(metric.name, now);

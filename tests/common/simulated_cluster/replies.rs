@@ -96,7 +96,8 @@ impl Cluster {
 
         let asked = CommandId::ALL.into_iter().filter(|command_id| {
             !command_id.definition().is_opt_in()
-                && ![CommandId::ClientList, CommandId::SlowlogGet].contains(command_id)
+                && ![CommandId::ClientList, CommandId::LatencyHistogram, CommandId::SlowlogGet]
+                    .contains(command_id)
         });
         let answer = |command_id| CommandReply {
             command: command_id,

@@ -37,11 +37,15 @@ pub(crate) struct Catalogue(BTreeMap<String, KnownMetric>);
 impl Catalogue {
     pub(crate) fn new() -> Self {
         let labels = |labels: &[&str]| labels.iter().map(|label| (*label).to_owned()).collect();
-        let rows = metrics::all_metrics().map(|row| {
-            (
-                row.full_name(),
-                KnownMetric { labels: labels(&row.labels()), is_counter: row.kind == MetricKind::Counter },
-            )
+        let rows = metrics::all_metrics().flat_map(|row| {
+            let series: &[(&str, &[&str])] = match row.kind {
+                MetricKind::Histogram => &[("_bucket", &["le"]), ("_sum", &[]), ("_count", &[])],
+                _ => &[("", &[])],
+            };
+            series.iter().map(|(suffix, more)| {
+                let labels = labels(&[&row.labels(), *more].concat());
+                (row.full_name() + suffix, KnownMetric { labels, is_counter: row.kind != MetricKind::Gauge })
+            })
         });
 
         let of_prometheus = PROMETHEUS_METRICS

@@ -97,7 +97,11 @@ async fn sends_opt_in_commands_if_enabled() {
     let stats = Reply::Bulk("# Commandstats\r\ncmdstat_ping:calls=1,usec=1,usec_per_call=1.00\r\n".into());
     let node = FakeNode::healthy().set_reply("INFO commandstats", stats).spawn().await;
     let mut client = TestClient::with_cluster(
-        Cluster { command_stats: true, opt_ins: OptIns { latency_stats: true, hot_keys: true }, ..cluster() },
+        Cluster {
+            command_stats: true,
+            opt_ins: OptIns { latency_stats: true, hot_keys: true, ..OptIns::default() },
+            ..cluster()
+        },
         node.target(),
     );
 

@@ -1,5 +1,7 @@
 //! What the PINGs between two polls have shown.
 
+use std::time::Duration;
+
 use crate::model::time::MonotonicTime;
 
 /// The shortest wait for a reply that counts as a stall, in seconds. A lower `node_response_seconds` replaces it.
@@ -14,6 +16,9 @@ pub struct Pings {
     pub lost: u64,
     /// The waits for late replies that have ended since the previous poll, oldest first. Those for the reply of a poll are included.
     pub waits: Vec<Wait>,
+    /// How long each regular PING since the previous poll has waited. A PING that was due during a stall counts with the rest of that
+    /// stall, although it was not sent.
+    pub times: Vec<Duration>,
 }
 
 impl Pings {

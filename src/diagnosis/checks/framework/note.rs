@@ -9,6 +9,7 @@ pub const NOTE_CODES: &[&str] = &[
     "exporter_clock_differs",
     "exporter_outside",
     "hostnames_unresolved",
+    "key_prefixes_denied",
     "optional_rights_missing",
     "own_address_differs",
     "pings_load_bus",

@@ -1,5 +1,6 @@
 //! Notes on a poll: information for the reader that is no problem of the cluster.
 
+use super::key_prefixes::note_denied_samples;
 use super::queues::note_queues;
 use super::watched_keys::note_watched_keys;
 use crate::checks::addresses::{note_outside, note_own_addresses, note_unresolved};
@@ -20,6 +21,7 @@ pub fn notes(context: &Context<'_>) -> Vec<Note> {
         .chain(note_own_addresses(context))
         .chain(note_optional_rights(context))
         .chain(note_watched_keys(context))
+        .chain(note_denied_samples(context))
         .chain(note_queues(context))
         .chain(note_publish_load(context))
         .chain(note_regular_pings(context))

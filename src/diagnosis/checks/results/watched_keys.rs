@@ -78,7 +78,7 @@ fn list_grants(view: &ClusterView, refused: &Refused<'_>) -> Vec<Vec<String>> {
 }
 
 /// The command that adds rules on all nodes; on a managed service, the way of its provider.
-fn write_grant(context: &Context<'_>, user: &str, rules: &[String]) -> Option<String> {
+pub(super) fn write_grant(context: &Context<'_>, user: &str, rules: &[String]) -> Option<String> {
     let view = context.view;
     let node = view.members.iter().find(|member| member.is_up())?;
 

@@ -13,7 +13,7 @@ use crate::config::raw::RawCluster;
 use crate::config::read::Keys;
 use crate::config::seed::{self, Seed};
 use crate::config::tls_key::TlsKey;
-use crate::config::{Cluster, Credentials, PasswordProgram, Secret, Tls};
+use crate::config::{Cluster, Credentials, DEFAULT_SEPARATOR, PasswordProgram, Secret, Tls};
 use rce_cluster::commands::OptIns;
 use rce_cluster::model::address::{Address, Target};
 use rce_cluster::model::check_limits::Expect;
@@ -88,7 +88,13 @@ pub(super) fn validate(mut raw: RawCluster, file: Option<&Path>, section: &mut S
         limits: raw.limits.0,
         checks,
         command_stats: raw.command_stats,
-        opt_ins: OptIns { latency_stats: raw.latency_stats, hot_keys: raw.hot_keys },
+        opt_ins: OptIns {
+            latency_stats: raw.latency_stats,
+            hot_keys: raw.hot_keys,
+            client_stats: raw.client_stats,
+            key_prefixes: raw.key_prefixes,
+        },
+        key_prefix_separator: read_separator(section, raw.key_prefix_separator),
         connection_probes: raw.connection_probes.unwrap_or(true),
         stall_pings: raw.stall_pings.unwrap_or(true),
         name_lookups: raw.name_lookups.unwrap_or(true),
@@ -136,6 +142,15 @@ fn read_label(section: &mut Section<'_>, key: &str, value: Option<String>) -> Op
         section.invalid(key, wanted);
     }
     Some(value.into())
+}
+
+fn read_separator(section: &mut Section<'_>, separator: Option<String>) -> Arc<str> {
+    let separator = separator.as_deref().unwrap_or(DEFAULT_SEPARATOR);
+    if separator.is_empty() {
+        section
+            .invalid("key_prefix_separator", "empty: wanted the text that follows a prefix, such as \":\"");
+    }
+    separator.into()
 }
 
 /// Validates a text that becomes part of printed commands. Invisible characters are refused, because people paste these commands into a

@@ -1,0 +1,30 @@
+//! The note that `key_prefixes` lacks permissions.
+
+use super::watched_keys::write_grant;
+use crate::checks::Note;
+use crate::checks::prelude::*;
+use rce_cluster::model::key_sample::list_acl_rules;
+use rce_cluster::model::server_version::Feature;
+
+pub(super) fn note_denied_samples(context: &Context<'_>) -> Option<Note> {
+    if !context.history.key_prefixes.is_denied {
+        return None;
+    }
+
+    let view = context.view;
+    let user = view.exporter_user.as_deref().unwrap_or("USER");
+    let summary = format!(
+        "User {user} may not sample keys, so the metrics of key prefixes are missing. Add the permissions on every node. A user with ~* does \
+         not need the second command, and the servers then refuse it."
+    );
+
+    let has_read_patterns =
+        view.members.iter().all(|it| it.has_feature(Feature::ReadPatterns) != Some(false));
+    let rules = Vec::from_iter(list_acl_rules(has_read_patterns).into_iter().map(str::to_owned));
+    let (commands, all_keys) = rules.split_at(rules.len() - 1);
+    let shell_commands =
+        [commands, all_keys].into_iter().filter_map(|rules| write_grant(context, user, rules));
+
+    let content = Finding::new(Subject::cluster(), summary);
+    Some(Note { code: "key_prefixes_denied", content, shell_commands: shell_commands.collect() })
+}

@@ -1,0 +1,97 @@
+//! The calls and durations of each command in the whole cluster, since the exporter started.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use crate::histogram::Histogram;
+use rce_cluster::model::time::MonotonicTime;
+
+/// The most commands with totals of their own.
+const MAX_COMMANDS: usize = 64;
+
+/// The longest name of a command with totals of its own, in bytes.
+const LONGEST_NAME: usize = 64;
+
+/// The name of the totals of all further commands.
+const OTHER: &str = "other";
+
+/// A command gives up its place to a new one if it has had no call for this long.
+const IDLE_TIME: Duration = Duration::from_secs(3600);
+
+/// The longest time for which a new command is exported with no calls. Prometheus sees no increase in the first sample of a series, and would
+/// miss the single call of a rare command.
+const MAX_TIME_AT_ZERO: Duration = Duration::from_secs(20);
+
+#[derive(Clone, Debug, Default)]
+pub struct CommandTotals(BTreeMap<Box<str>, CommandTotal>);
+
+#[derive(Clone, Debug)]
+pub struct CommandTotal {
+    calls: u64,
+    /// `None` until a node has reported the durations of the command.
+    durations: Option<Histogram>,
+    exported_from: MonotonicTime,
+    last_called_at: MonotonicTime,
+}
+
+impl CommandTotal {
+    /// The calls, as they are exported at a time.
+    pub fn count_calls(&self, now: MonotonicTime) -> u64 {
+        if now < self.exported_from { 0 } else { self.calls }
+    }
+
+    /// The durations, as they are exported at a time.
+    pub fn find_durations(&self, now: MonotonicTime) -> Option<Histogram> {
+        let durations = self.durations?;
+        Some(if now < self.exported_from { durations.to_empty() } else { durations })
+    }
+}
+
+impl CommandTotals {
+    pub fn iter(&self) -> impl Iterator<Item = (&str, &CommandTotal)> {
+        self.0.iter().map(|(name, total)| (&**name, total))
+    }
+
+    /// Adds the calls of a command in the `period` before `now`.
+    pub(super) fn add_calls(&mut self, command: &str, calls: u64, now: MonotonicTime, period: Duration) {
+        let has_place = self.0.contains_key(command) || self.make_place(command, now);
+        let name = if has_place { command } else { OTHER };
+
+        let total = self.0.entry(name.into()).or_insert(CommandTotal {
+            calls: 0,
+            durations: None,
+            exported_from: now.plus(period.min(MAX_TIME_AT_ZERO)),
+            last_called_at: now,
+        });
+        total.calls = total.calls.saturating_add(calls);
+        total.last_called_at = now;
+    }
+
+    /// Adds the durations of calls that were added before.
+    pub(super) fn add_durations(&mut self, command: &str, durations: &Histogram) {
+        let name = if self.0.contains_key(command) { command } else { OTHER };
+        let Some(total) = self.0.get_mut(name) else { return };
+        total.durations.get_or_insert(durations.to_empty()).add_all(durations);
+    }
+
+    /// Returns whether a new command can have totals of its own. If there is no free place, it takes that of an idle command.
+    fn make_place(&mut self, command: &str, now: MonotonicTime) -> bool {
+        if command.len() > LONGEST_NAME {
+            return false;
+        }
+
+        let named = self.0.iter().filter(|(name, _)| &***name != OTHER);
+        if named.clone().count() < MAX_COMMANDS {
+            return true;
+        }
+
+        let Some((name, oldest)) = named.min_by_key(|(_, total)| total.last_called_at) else { return false };
+        if now.duration_since(oldest.last_called_at) < IDLE_TIME {
+            return false;
+        }
+
+        let name = name.clone();
+        self.0.remove(&name);
+        true
+    }
+}
