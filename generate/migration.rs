@@ -103,6 +103,11 @@ fn format_metrics_section() -> String {
         text += &format!("| `{name}` | `{query}` | {difference} |\n");
     }
 
+    text += "\n### Labels without a rule\n\nA query that selects by one of these labels gets no data.\n\n| recorded metric | labels that it lacks |\n|---|---|\n";
+    for metric in METRICS.iter().filter(|metric| !metric.missing_labels.is_empty()) {
+        text += &format!("| `{}` | `{}` |\n", metric.name, metric.missing_labels.join("`, `"));
+    }
+
     text += &format!(
         "\n### Metrics without a rule\n\nA panel or an alert that uses one of these {} families gets no data.\n\n```text\n{}\n```\n",
         missing.len(),

@@ -75,10 +75,17 @@ fn main() -> ExitCode {
         Some(Subcommand::Completions { shell }) => print(&cli::write_completions(*shell)),
         Some(Subcommand::Config(ConfigCommand::FromRedisExporter { arguments })) => {
             let converted = config::convert_redis_exporter(arguments, &environment("REDIS_"));
-            converted.map_or_else(|error| fail(error, INVALID), |text| print(&text))
+            converted.map_or_else(|error| fail(error, INVALID), |conversion| print_conversion(&conversion))
         }
         _ => run_in_runtime(&cli),
     }
+}
+
+fn print_conversion(conversion: &config::Conversion) -> ExitCode {
+    for warning in &conversion.warnings {
+        print_error(&format!("warning: {warning}"));
+    }
+    print(&conversion.text)
 }
 
 /// Writes one manual page for each command into an existing directory.

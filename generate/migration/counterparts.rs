@@ -11,12 +11,18 @@ pub struct Metric {
     /// The labels by which the metric is divided.
     pub labels: &'static [Label],
     /// Further labels, which have the same name here.
-    pub(super) kept_labels: &'static [&'static str],
+    pub kept_labels: &'static [&'static str],
+    /// The labels that only redis_exporter has.
+    pub missing_labels: &'static [&'static str],
 }
 
 impl Metric {
     const fn keeping(self, kept_labels: &'static [&'static str]) -> Self {
         Self { kept_labels, ..self }
+    }
+
+    const fn lacking(self, missing_labels: &'static [&'static str]) -> Self {
+        Self { missing_labels, ..self }
     }
 }
 
@@ -41,12 +47,30 @@ const INSTANCE: &[Label] = &[
     ["tcp_port", "$1", "redis_node", ".+:([0-9]+)"],
 ];
 
+const OF_PRIMARY: &[&str] = &["master_host", "master_port"];
+const OF_PROCESS: &[&str] = &[
+    "availability_zone",
+    "master_replid",
+    "maxmemory_policy",
+    "os",
+    "process_id",
+    "redis_build_id",
+    "run_id",
+    "valkey_release_stage",
+    "valkey_version",
+];
+
+/// Prometheus 3 stores the quantile 99 of redis_exporter as `99.0`, and Prometheus 2 as `99`. A rule cannot tell the two apart, so the query
+/// has both forms.
+const LATENCY_PERCENTILES: &str = "(rediscluster_node_command_latency_seconds \
+    or label_replace(rediscluster_node_command_latency_seconds, \"percentile\", \"$1.0\", \"percentile\", \"([0-9]+)\")) * 1e6";
+
 const fn metric(name: &'static str, query: &'static str) -> Metric {
     divided(name, query, &[])
 }
 
 const fn divided(name: &'static str, query: &'static str, labels: &'static [Label]) -> Metric {
-    Metric { name, query, labels, kept_labels: &[] }
+    Metric { name, query, labels, kept_labels: &[], missing_labels: &[] }
 }
 
 /// The metrics of redis_exporter whose values this exporter has, too.
@@ -70,9 +94,11 @@ pub const METRICS: [Metric; 134] = [
         "sum without (type) (rediscluster_node_bus_messages_received_total)",
     ),
     metric("redis_connected_slaves", "rediscluster_node_connected_replicas"),
-    metric("redis_master_link_up", "rediscluster_node_replication_link_up"),
-    metric("redis_master_last_io_seconds_ago", "rediscluster_node_replication_last_io_seconds"),
-    metric("redis_master_sync_in_progress", "rediscluster_node_replication_sync_in_progress"),
+    metric("redis_master_link_up", "rediscluster_node_replication_link_up").lacking(OF_PRIMARY),
+    metric("redis_master_last_io_seconds_ago", "rediscluster_node_replication_last_io_seconds")
+        .lacking(OF_PRIMARY),
+    metric("redis_master_sync_in_progress", "rediscluster_node_replication_sync_in_progress")
+        .lacking(OF_PRIMARY),
     metric("redis_connected_clients", "rediscluster_node_clients_connected"),
     metric("redis_blocked_clients", "rediscluster_node_clients_blocked"),
     metric("redis_rejected_connections_total", "rediscluster_node_connections_rejected_total"),
@@ -132,10 +158,11 @@ pub const METRICS: [Metric; 134] = [
     metric(
         "redis_slave_repl_offset",
         "rediscluster_node_replication_offset_bytes and rediscluster_node_replication_link_up",
-    ),
+    )
+    .lacking(OF_PRIMARY),
     divided("redis_commands_failed_calls_total", "rediscluster_node_command_failed_total", COMMAND),
     divided("redis_commands_rejected_calls_total", "rediscluster_node_command_rejected_total", COMMAND),
-    divided("redis_instance_info", "rediscluster_node_info", INSTANCE),
+    divided("redis_instance_info", "rediscluster_node_info", INSTANCE).lacking(OF_PROCESS),
     divided("redis_key_size", "rediscluster_key_length", KEY).keeping(&["key"]),
     divided("redis_stream_length", "rediscluster_key_length and rediscluster_stream_groups", STREAM),
     divided("redis_stream_groups", "rediscluster_stream_groups", STREAM),
@@ -243,7 +270,7 @@ pub const METRICS: [Metric; 134] = [
     metric("redis_cluster_enabled", "rediscluster_node_known_nodes > bool 0"),
     // redis_exporter has only the error codes that have occurred.
     divided("redis_errors_total", "rediscluster_node_errors_total > 0", ERROR),
-    divided("redis_latency_percentiles_usec", "rediscluster_node_command_latency_seconds * 1e6", PERCENTILE),
+    divided("redis_latency_percentiles_usec", LATENCY_PERCENTILES, PERCENTILE),
     divided("redis_latency_spike_duration_seconds", "rediscluster_node_latency_event_latest_seconds", EVENT),
     // A node that hangs does not report its slots, so they are what remains after those of all other nodes.
     metric(
@@ -255,7 +282,13 @@ pub const METRICS: [Metric; 134] = [
 ];
 
 /// Metrics without a recording rule, because their labels or meaning differ: name, PromQL here, difference.
-pub const OTHER_METRICS: [(&str, &str, &str); 2] = [
+pub const OTHER_METRICS: [(&str, &str, &str); 3] = [
+    (
+        "redis_commands_latencies_usec",
+        "rediscluster_command_duration_seconds",
+        "The old histogram is for each node, in microseconds, and lacks its empty buckets. The new one is for the whole \
+         cluster, in seconds.",
+    ),
     (
         "redis_connected_slave_offset_bytes",
         "rediscluster_node_replication_lag_bytes",

@@ -57,7 +57,7 @@ use rce_cluster::model::service::ServiceSettings;
 use rce_cluster::model::time::DEFAULT_POLL_INTERVAL;
 use rce_cluster::model::units;
 use rce_diagnosis::checks::CheckSettings;
-pub use redis_exporter::convert_redis_exporter;
+pub use redis_exporter::{Conversion, convert_redis_exporter};
 pub use seed::split_seeds;
 pub use selection::load_selected;
 pub use sharding::ExporterShard;

@@ -10,7 +10,9 @@ use common::real_servers::{Cluster, available, await_that, end, free_port};
 use common::streams::fill_stream;
 use common::tools::run;
 use itertools::Itertools;
-use rce_generate::migration::{METRICS, OTHER_METRICS, RULES_PATH, generate_rules, list_scraped_families};
+use rce_generate::migration::{
+    METRICS, Metric, OTHER_METRICS, RULES_PATH, generate_rules, list_scraped_families,
+};
 use rce_output::metrics;
 use serde_json::{Value, json};
 
@@ -50,6 +52,15 @@ fn promtool_accepts_the_recording_rules() {
     run("promtool", &["check", "rules", "--lint=all", "--lint-fatal", RULES_PATH]);
 }
 
+/// Lets promtool test queries with series that have one value for each minute.
+fn run_promtool_test(series: &[Value], wanted: &Value) {
+    let test = json!({"tests": [{"interval": "1m", "input_series": series, "promql_expr_test": wanted}]});
+
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, test.to_string()).unwrap();
+    run("promtool", &["test", "rules", file.path().to_str().unwrap()]);
+}
+
 #[test]
 fn slots_are_pfail_from_the_first_flag_until_their_owner_has_failed() {
     if !available("promtool") {
@@ -70,11 +81,24 @@ fn slots_are_pfail_from_the_first_flag_until_their_owner_has_failed() {
     let query = METRICS.iter().find(|metric| metric.name.ends_with("_pfail")).unwrap().expression();
     let wanted = [("0m", 0), ("1m", 0), ("2m", 384), ("3m", 0), ("4m", 0)]
         .map(|(time, slots)| json!({"expr": query, "eval_time": time, "exp_samples": [{"labels": "{}", "value": slots}]}));
-    let test = json!({"tests": [{"interval": "1m", "input_series": series, "promql_expr_test": wanted}]});
+    run_promtool_test(&series, &json!(wanted));
+}
 
-    let file = tempfile::NamedTempFile::new().unwrap();
-    std::fs::write(&file, test.to_string()).unwrap();
-    run("promtool", &["test", "rules", file.path().to_str().unwrap()]);
+#[test]
+fn whole_quantile_is_recorded_for_both_versions_of_prometheus() {
+    if !available("promtool") {
+        return;
+    }
+
+    let series = ["99", "99.9"].map(|percentile| {
+        json!({"series": format!("rediscluster_node_command_latency_seconds{{percentile='{percentile}'}}"), "values": "1"})
+    });
+
+    let query = METRICS.iter().find(|metric| metric.name.contains("percentiles")).unwrap().expression();
+    let samples = ["99", "99.0", "99.9"]
+        .map(|quantile| json!({"labels": format!("{{quantile='{quantile}'}}"), "value": 1e6}));
+    let wanted = json!([{"expr": query, "exp_samples": samples}]);
+    run_promtool_test(&series, &wanted);
 }
 
 #[test]
@@ -89,11 +113,7 @@ fn node_of_two_exporters_is_recorded_once() {
 
     let query = METRICS.iter().find(|metric| metric.name == "redis_up").unwrap().expression();
     let wanted = json!([{"expr": query, "exp_samples": [{"labels": "{instance='n:1'}", "value": 1}]}]);
-    let test = json!({"tests": [{"interval": "1m", "input_series": series, "promql_expr_test": wanted}]});
-
-    let file = tempfile::NamedTempFile::new().unwrap();
-    std::fs::write(&file, test.to_string()).unwrap();
-    run("promtool", &["test", "rules", file.path().to_str().unwrap()]);
+    run_promtool_test(&series, &wanted);
 }
 
 /// A running redis_exporter for one node.
@@ -167,6 +187,17 @@ fn cause_rare_events(cluster: &Cluster, primary: &str) {
     assert!(cluster.cli(primary, &["LLEN", STREAM]).contains("WRONGTYPE"));
 }
 
+fn assert_labels_are_recorded_or_documented(metric: &Metric, scrape: &str) {
+    let mut known = Vec::from_iter(metric.labels.iter().map(|label| label[0]));
+    known.extend(metric.kept_labels.iter().chain(metric.missing_labels));
+
+    for labels in scrape.lines().filter_map(|line| line.strip_prefix(metric.name)?.strip_prefix('{')) {
+        for (label, _) in labels.split("\",").filter_map(|pair| pair.split_once('=')) {
+            assert!(known.contains(&label), "the manual does not say that {} lacks {label}", metric.name);
+        }
+    }
+}
+
 #[test]
 fn recorded_values_are_those_of_redis_exporter() {
     if !["redis-server", "prometheus", "prometheus-redis-exporter"].into_iter().all(available) {
@@ -198,6 +229,10 @@ fn recorded_values_are_those_of_redis_exporter() {
     let is_known = |name: &str| name == MIXIN_RATIO || scraped(&first_scrapes, name, None).is_some();
     let known = Vec::from_iter(METRICS.iter().filter(|metric| is_known(metric.name)));
     assert!(known.len() > 100, "only {} metrics can be compared", known.len());
+
+    for metric in &known {
+        assert_labels_are_recorded_or_documented(metric, &first_scrapes);
+    }
 
     for ((node, role), theirs) in nodes.into_iter().zip(&peers) {
         for metric in &known {

@@ -1,5 +1,6 @@
 //! Converts the flags and environment variables of redis_exporter into a configuration of this exporter.
 
+mod arguments;
 mod flags;
 mod password_file;
 mod single_keys;
@@ -10,9 +11,9 @@ use itertools::Itertools;
 use secrecy::{ExposeSecret, SecretString};
 
 use super::credentials::is_same_secret;
-use super::errors::suggest;
 use super::paths::{NO_PATH, can_be_path};
 use super::seed::{Seed, resolve_lone_words};
+use arguments::{Argument, describe_unknown_flag, parse_flag};
 use flags::{Counterpart, FLAGS, Flag};
 use password_file::PasswordFile;
 use rce_cluster::model::control_characters::escape_in_json;
@@ -31,10 +32,22 @@ const NO_ADDRESS: &str = "redis.addr is empty, so redis_exporter gets its target
     add one target of that scrape job, as in --redis.addr=redis://10.0.0.1:6379";
 
 const COMMAND_STATS: &str = "    \
-    # Metrics of each command, which are most of the series of redis_exporter. Remove this line if no dashboard uses them.
+    # Metrics of each command on each node, which are most of the series of redis_exporter. Remove this line if no dashboard uses them.
     command_stats: true
     # Turn this on if a dashboard uses redis_latency_percentiles_usec. It adds three series for each command and node.
     #latency_stats: true
+";
+
+const CLIENT_STATS: &str = "    \
+    # In the place of the series for each connection: connections and commands by user and client name.
+    client_stats: true
+";
+
+const KEY_PREFIXES: &str = "    \
+    # In the place of the key groups, whose patterns are not used: keys and memory by the text before the first separator.
+    # The command `access` prints the permissions for that.
+    key_prefixes: true
+    #key_prefix_separator: \":\"
 ";
 
 const WITHHELD_USER: &str = "    # Warning: the user name is left out, because it may be the password. Add `username` if the cluster has such a user.\n";
@@ -51,6 +64,13 @@ struct Given {
 /// The settings of a redis_exporter, by name of the flag.
 struct GivenSettings(BTreeMap<&'static str, Given>);
 
+/// A converted configuration.
+pub struct Conversion {
+    pub text: String,
+    /// The flags that were left out because they are unknown. The text has these warnings as comments, too.
+    pub warnings: Vec<String>,
+}
+
 /// The words that Go reads as the value of a switch.
 const SWITCH_VALUES: [&str; 6] = ["1", "t", "true", "0", "f", "false"];
 
@@ -58,12 +78,12 @@ const SWITCH_VALUES: [&str; 6] = ["1", "t", "true", "0", "f", "false"];
 /// Passwords are never part of it: it names a file for them.
 ///
 /// # Errors
-/// An argument is no flag of redis_exporter, the address is invalid or unknown, or the password file is damaged.
+/// An argument is no flag, the address is invalid or unknown, or the password file is damaged.
 pub fn convert_redis_exporter(
     arguments: &[String],
     environment: &BTreeMap<String, String>,
-) -> Result<String, String> {
-    let settings = GivenSettings::read(arguments, environment)?;
+) -> Result<Conversion, String> {
+    let (settings, warnings) = GivenSettings::read(arguments, environment)?;
     settings.check_paths()?;
     let file = settings.text("redis.password-file").map(PasswordFile::read).transpose();
     let file = file.map_err(|error| format!("redis.password-file: {error}"))?;
@@ -106,18 +126,34 @@ pub fn convert_redis_exporter(
             text += "    prefer_hostnames: true\n";
         }
         text += &keys.to_setting();
+        if settings.is_on("export-client-list") {
+            text += CLIENT_STATS;
+        }
+        if settings.text("check-key-groups").is_some() {
+            text += KEY_PREFIXES;
+        }
         text += COMMAND_STATS;
     }
 
     let uses_tls = clusters.iter().flatten().any(|seed| seed.tls == Some(true));
-    Ok(text + &settings.log() + &settings.missing(uses_tls, &keys) + &warn_of_ignored_arguments(arguments))
+    text += &settings.log();
+    text += &settings.missing(uses_tls, &keys);
+    text += &warn_of_ignored_arguments(arguments);
+    for warning in &warnings {
+        text += &format!("\n# Warning: {warning}\n");
+    }
+    Ok(Conversion { text, warnings })
 }
 
 impl GivenSettings {
     /// Reads the environment and then the flags, which override it. Empty values are dropped, except that of `redis.addr`: an empty address
-    /// tells redis_exporter not to use its default address.
-    fn read(arguments: &[String], environment: &BTreeMap<String, String>) -> Result<Self, String> {
+    /// tells redis_exporter not to use its default address. Also returns a warning for each unknown flag.
+    fn read(
+        arguments: &[String],
+        environment: &BTreeMap<String, String>,
+    ) -> Result<(Self, Vec<String>), String> {
         let mut settings = BTreeMap::new();
+        let mut warnings = Vec::new();
         for flag in &FLAGS {
             let variable = flag.variable();
             if let Some(value) = environment.get(&variable) {
@@ -130,8 +166,15 @@ impl GivenSettings {
         rest.next_if(|(_, first)| is_program(first));
         while let Some((n, argument)) = rest.next() {
             // An error gives only the number of the argument, because its text may be the value of the previous flag.
-            let (flag, value) = parse_flag(argument.trim_end_matches('\r'))
-                .map_err(|error| format!("argument {}: {error}", n + 1))?;
+            let parsed = parse_flag(argument.trim_end_matches('\r'));
+            let (flag, value) = match parsed.map_err(|error| format!("argument {}: {error}", n + 1))? {
+                Argument::Known(flag, value) => (flag, value),
+                Argument::Unknown { name, has_value } => {
+                    rest.next_if(|(_, next)| !has_value && !next.starts_with('-'));
+                    warnings.push(describe_unknown_flag(name, n + 1));
+                    continue;
+                }
+            };
             let value = match value {
                 Some(value) => value,
                 None if flag.is_switch => {
@@ -146,7 +189,7 @@ impl GivenSettings {
         }
 
         settings.retain(|flag, given| *flag == "redis.addr" || !given.value.expose_secret().is_empty());
-        Ok(Self(settings))
+        Ok((Self(settings), warnings))
     }
 
     /// Checks that paths are paths, because the converted configuration repeats them.
@@ -311,7 +354,7 @@ fn is_switch_value(argument: &str) -> bool {
 /// then turns the switch on and ignores all later arguments, while the conversion uses them as they are written.
 fn warn_of_ignored_arguments(arguments: &[String]) -> String {
     for (n, (first, value)) in arguments.iter().tuple_windows().enumerate() {
-        if let Ok((flag @ Flag { is_switch: true, .. }, None)) = parse_flag(first)
+        if let Ok(Argument::Known(flag @ Flag { is_switch: true, .. }, None)) = parse_flag(first)
             && is_switch_value(value)
             && (!is_true(value.trim_end()) || n + 2 < arguments.len())
         {
@@ -323,23 +366,6 @@ fn warn_of_ignored_arguments(arguments: &[String]) -> String {
         }
     }
     String::new()
-}
-
-/// Splits `--name=value`, with one dash or two, as programs in Go read it.
-fn parse_flag(argument: &str) -> Result<(&'static Flag, Option<&str>), String> {
-    let named = argument.strip_prefix("--").or_else(|| argument.strip_prefix('-'));
-    let named = named.ok_or("wanted flags of redis_exporter, such as --redis.addr=redis://10.0.0.1:6379")?;
-    let (name, value) = named.split_once('=').map_or((named, None), |(name, value)| (name, Some(value)));
-
-    let first_word = name.split(' ').next().unwrap_or_default();
-    let Some(flag) = FLAGS.iter().find(|flag| flag.name == first_word) else {
-        let suggestion = suggest(name, FLAGS.iter().map(|flag| flag.name));
-        return Err(format!("redis_exporter has no such flag: {suggestion}"));
-    };
-    if first_word != name {
-        return Err(format!("found a flag and its value in one argument, wanted --{}=VALUE", flag.name));
-    }
-    Ok((flag, value))
 }
 
 /// Removes line ends from a value, which an environment file can add. Except in a password, it also removes surrounding spaces and quotes.

@@ -103,10 +103,39 @@ fn names_every_setting_without_a_counterpart() {
 }
 
 #[test]
-fn rejects_unknown_flags_and_invalid_addresses() {
+fn clients_and_key_groups_become_settings() {
+    let (_, plain) = converted(&["--export-client-list=false"], &[]);
+    let (_, with_flags) = converted(&["--export-client-list", "--check-key-groups", "^(.*):"], &[]);
+    let (_, with_variable) = converted(&[], &[("REDIS_EXPORTER_EXPORT_CLIENT_LIST", "true")]);
+
+    assert!(!plain.opt_ins.client_stats && !plain.opt_ins.key_prefixes);
+    assert!(with_flags.opt_ins.client_stats && with_flags.opt_ins.key_prefixes);
+    assert!(with_variable.opt_ins.client_stats);
+}
+
+#[test]
+fn unknown_flag_is_a_comment_and_a_warning_without_its_value() {
+    for (arguments, warning) in [
+        (&["--include-new-metrics"][..], "--include-new-metrics is left out"),
+        (&["--redis.token", "hunter2"], "--redis.token is left out"),
+        (&["--redis.token=hunter2"], "--redis.token is left out"),
+        (&["--redis.token", "-hunter2"], "argument 2 is left out"),
+        (&["--redis.adr=h"], "did you mean `redis.addr`?"),
+    ] {
+        let (code, text, error) = convert(&[arguments, &["--redis.addr", "node:7000"]].concat(), &[]);
+
+        assert_eq!(code, 0, "{arguments:?}: {error}");
+        assert!(text.contains("node:7000"), "{text}");
+        for output in [text, error] {
+            assert!(output.contains(warning) && !output.contains("hunter2"), "{output}");
+        }
+    }
+}
+
+#[test]
+fn rejects_arguments_that_are_no_flags_and_invalid_addresses() {
     for (arguments, message) in [
-        (&["--redis.adr=h"][..], "argument 1: redis_exporter has no such flag: did you mean `redis.addr`?"),
-        (&["redis://h:1"], "wanted flags of redis_exporter"),
+        (&["redis://h:1"][..], "wanted flags of redis_exporter"),
         (&["--redis.addr="], "gets its targets from Prometheus"),
         (&["--redis.addr"], "--redis.addr needs a value"),
         (&["--redis.addr=http://u:hunter2@h"], "unknown scheme"),

@@ -37,11 +37,9 @@ const WEB: Counterpart = Missing(
 );
 const SCRIPTS: Counterpart = Missing("this exporter runs no scripts; keep redis_exporter for that");
 const NO_CLUSTER: Counterpart = Missing("not part of Redis Cluster; keep redis_exporter for that");
-const CLIENTS: Counterpart =
-    Missing("there are no series for single clients; `rediscluster_node_clients_connected` counts them");
 
-/// All flags of redis_exporter 1.88.
-pub(super) const FLAGS: [Flag; 59] = [
+/// All flags of redis_exporter 1.101.
+pub(super) const FLAGS: [Flag; 64] = [
     text("redis.addr", Converted),
     text("redis.user", Converted),
     text("redis.password", Converted),
@@ -61,6 +59,8 @@ pub(super) const FLAGS: [Flag; 59] = [
     switch("redis-only-metrics", Unneeded),
     switch("redact-config-metrics", Unneeded),
     switch("exclude-latency-histogram-metrics", Unneeded),
+    switch("exclude-slowlog-metrics", Unneeded),
+    switch("exclude-commandlog-metrics", Unneeded),
     switch("include-system-metrics", Unneeded),
     switch("include-metrics-for-empty-databases", Unneeded),
     switch("append-instance-role-label", Missing("the role is a label of `rediscluster_node_info`")),
@@ -94,17 +94,26 @@ pub(super) const FLAGS: [Flag; 59] = [
     text("basic-auth-hash-password", WEB),
     text("script", SCRIPTS),
     switch("lua-script-read-only", SCRIPTS),
-    switch("export-client-list", CLIENTS),
-    switch("export-client-port", CLIENTS),
+    switch("export-client-list", Converted),
+    switch("export-client-port", Missing("`client_stats` has no series for single connections")),
+    text("export-client-idle-threshold", Missing("`client_stats` counts idle connections like all others")),
+    switch(
+        "include-cluster-slot-stats",
+        Missing("there are no series for slots; the check `load_imbalanced` names the busiest ones"),
+    ),
+    switch(
+        "include-keysizes-metrics",
+        Missing("`key_prefixes` shows which keys take the memory, and the check `big_keys` reports big ones"),
+    ),
     switch("is-tile38", NO_CLUSTER),
     switch("include-sentinel-peer-info", NO_CLUSTER),
     switch("include-search-indexes-metrics", NO_CLUSTER),
     text("check-search-indexes", NO_CLUSTER),
     text("check-keys", PATTERNS),
     text("check-single-keys", Converted),
-    text("check-key-groups", PATTERNS),
-    text("check-keys-batch-size", PATTERNS),
-    text("max-distinct-key-groups", PATTERNS),
+    text("check-key-groups", Converted),
+    text("check-keys-batch-size", Unneeded),
+    text("max-distinct-key-groups", Missing("`key_prefixes` has a fixed limit of labels")),
     text("count-keys", PATTERNS),
     text("check-streams", PATTERNS),
     text("check-single-streams", Converted),
