@@ -83,7 +83,7 @@ fn main() -> ExitCode {
 
 fn print_conversion(conversion: &config::Conversion) -> ExitCode {
     for warning in &conversion.warnings {
-        print_error(&format!("warning: {warning}"));
+        output::print_error(&format!("warning: {warning}"));
     }
     print(&conversion.text)
 }
