@@ -1,5 +1,5 @@
-//! Compares redis_exporter and this exporter with the same real clusters of 6, 30 and 100 nodes: what a pass over the
-//! whole cluster costs the exporters and the servers.
+//! Compares redis_exporter and this exporter with the same real clusters of 6, 30 and 100 nodes: what they cost with their
+//! default settings, and what a pass over the whole cluster costs the exporters and the servers.
 //!
 //! A pass covers every node once. For redis_exporter, that is `/scrape?target=` for each node, one after the other on one connection.
 //! For this exporter, it is one poll, the PINGs until the next one, and one scrape of `/metrics`. This exporter is measured for five
@@ -8,11 +8,13 @@
 //! No application loads the servers meanwhile. What they spend by themselves, mostly on gossip, is measured in the same seconds on a
 //! second cluster without an exporter, and subtracted.
 //!
-//! `cargo bench --bench peer` takes about 50 minutes. With `UPDATE=1`, it writes its table to `docs/development/benchmarks.md`.
+//! `cargo bench --bench peer` takes about an hour. With `UPDATE=1`, it writes its tables to `docs/development/benchmarks.md`.
 //!
 //! - `-- --nodes 30` measures one size.
 //! - `-- --rounds 3` measures each program three times, and shows the medians.
 //! - `-- --short` tries the benchmark with six nodes in a few minutes.
+//! - `-- --defaults` measures only the default settings, with 6 and 30 nodes.
+//! - `-- --latency 180` only compares the latency of a client with that of both exporters, for 180 seconds. `RCE_SERVER` names the server.
 //! - `-- --watched-keys 60` measures only what watched keys cost, in 60 passes.
 //!
 //! `RCE_PEER` names redis_exporter. Without it, the programs `redis_exporter` and `prometheus-redis-exporter` are tried.
@@ -31,7 +33,9 @@ mod measure {
 
 #[path = "peer"]
 mod peer {
+    pub(crate) mod defaults;
     pub(crate) mod hang;
+    pub(crate) mod latency;
     pub(crate) mod load;
     pub(crate) mod pass;
     pub(crate) mod tables;
@@ -42,13 +46,17 @@ mod peer {
 use std::process::{Command, Stdio};
 
 use common::real_servers::{available, server};
+use measure::table::{publish, updates};
 use peer::pass::{MeasuredProgram, PassCost, Passes};
 use peer::twin_clusters::TwinClusters;
-use peer::{hang, tables, watched_keys};
+use peer::{defaults, hang, latency, tables, watched_keys};
 use rce_daemon::run::open_files_limit::raise_limit;
 
 /// The numbers of nodes. Half of the nodes are primaries.
 const SIZES: [usize; 3] = [6, 30, 100];
+
+/// The largest size of which several clusters run at the same time, one for each program.
+const MAX_NODES_SIDE_BY_SIDE: usize = 30;
 
 /// The results for one size of the cluster.
 pub(crate) struct SizeResults {
@@ -67,6 +75,11 @@ fn main() {
         return;
     }
 
+    if let Some(seconds) = number_after("--latency") {
+        latency::measure(&find_redis_exporter().expect("redis_exporter"), seconds as u64);
+        return;
+    }
+
     let is_short = std::env::args().any(|argument| argument == "--short");
     let passes = if is_short { Passes::SHORT } else { Passes::FULL };
     let rounds = number_after("--rounds").unwrap_or(1);
@@ -75,6 +88,13 @@ fn main() {
         None if is_short => vec![SIZES[0]],
         None => SIZES.to_vec(),
     };
+
+    if let Some(peer) = find_redis_exporter() {
+        compare_defaults(&peer, &sizes, is_short);
+    }
+    if std::env::args().any(|argument| argument == "--defaults") {
+        return;
+    }
 
     let programs = list_programs();
     let mut results = Vec::new();
@@ -86,6 +106,20 @@ fn main() {
 
     let hang = hang::measure(is_short);
     tables::report(&results, &hang);
+}
+
+fn compare_defaults(peer: &str, sizes: &[usize], is_short: bool) {
+    // Five minutes include one count of the keys in all slots.
+    let seconds = if is_short { 60 } else { 300 };
+    let mut table = defaults::new_table();
+    for nodes in sizes.iter().filter(|nodes| **nodes <= MAX_NODES_SIDE_BY_SIDE) {
+        defaults::measure(&mut table, peer, *nodes, seconds);
+    }
+
+    table.print();
+    if updates() {
+        publish("defaults", &table.markdown());
+    }
 }
 
 /// The number after a flag.

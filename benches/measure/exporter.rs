@@ -46,16 +46,19 @@ pub(crate) fn start(clusters: &[(String, String)], pace: Pace) -> Daemon {
     start_command(Command::new(program()), clusters, pace)
 }
 
+/// The same with further lines of YAML for the last cluster.
+pub(crate) fn start_with_settings(clusters: &[(String, String)], pace: Pace, settings: &str) -> Daemon {
+    start_with_config(Command::new(program()), &(config(clusters, pace) + settings))
+}
+
 /// The same with keys that the last cluster watches.
 pub(crate) fn start_with_keys(clusters: &[(String, String)], pace: Pace, keys: &[String]) -> Daemon {
-    let config = config(clusters, pace) + &format!("    watched_keys: {keys:?}\n");
-    start_with_config(Command::new(program()), &config)
+    start_with_settings(clusters, pace, &format!("    watched_keys: {keys:?}\n"))
 }
 
 /// The same with the metrics of single commands for the last cluster.
 pub(crate) fn start_with_command_metrics(clusters: &[(String, String)], pace: Pace) -> Daemon {
-    let config = config(clusters, pace) + "    command_stats: true\n    latency_stats: true\n";
-    start_with_config(Command::new(program()), &config)
+    start_with_settings(clusters, pace, "    command_stats: true\n    latency_stats: true\n")
 }
 
 /// The same as [`start`] with another command, to which the flags of the exporter are added.

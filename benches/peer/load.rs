@@ -72,6 +72,19 @@ const COMMANDS: [&str; 60] = [
     "XLEN K:r",
     "GETBIT K:bit N",
 ];
+/// The commands of an ordinary application.
+const TEN_COMMANDS: [&str; 10] = [
+    "SET K:s:N v",
+    "GET K:s:N",
+    "EXPIRE K:s:N 3600",
+    "INCR K:n",
+    "MGET K:a K:b",
+    "HSET K:h f:N v",
+    "HGET K:h f:N",
+    "ZADD K:z N m:N",
+    "ZRANGE K:z 0 9",
+    "DEL K:x",
+];
 /// A command that fails with WRONGTYPE on a primary and on a replica.
 const FAILING: &str = "LLEN K:s:0";
 /// How many different numbers `N` stands for.
@@ -86,8 +99,12 @@ struct Application(Vec<(BufReader<TcpStream>, String)>);
 
 impl Application {
     fn connect(cluster: &Cluster) -> Self {
+        Self::connect_to(cluster, cluster.nodes())
+    }
+
+    fn connect_to(cluster: &Cluster, addresses: &[String]) -> Self {
         let mut nodes = Vec::new();
-        for node in cluster.nodes() {
+        for node in addresses {
             let mut server = BufReader::new(TcpStream::connect(node).expect("a connection"));
             send(&mut server, &["READONLY"], "", 0);
             nodes.push((server, find_key(cluster, node)));
@@ -122,6 +139,11 @@ impl Application {
 /// Sends all commands to every node, again and again, until the returned value is dropped.
 pub(crate) fn start_application(cluster: &Cluster) -> Sender<()> {
     Application::connect(cluster).repeat([&COMMANDS[..], &[FAILING]].concat(), PAUSE)
+}
+
+/// Sends ten commands to each of these primaries, again and again, until the returned value is dropped.
+pub(crate) fn start_ordinary_application(cluster: &Cluster, primaries: &[String]) -> Sender<()> {
+    Application::connect_to(cluster, primaries).repeat(TEN_COMMANDS.to_vec(), PAUSE)
 }
 
 /// Leaves the keys and the statistics of the application on the servers.

@@ -158,14 +158,12 @@ impl MeasuredProgram {
         match self {
             Self::Nothing => Vec::new(),
             Self::ThisExporter | Self::WithCommandMetrics => vec!["/metrics".to_owned()],
-            Self::Peer(_) | Self::PeerWithoutHistograms(_) => {
-                cluster.nodes().iter().map(|node| format!("/scrape?target=redis://{node}")).collect()
-            }
+            Self::Peer(_) | Self::PeerWithoutHistograms(_) => list_peer_paths(cluster),
         }
     }
 }
 
-fn start_peer(program: &str, seed: &str, flags: &[&str]) -> Daemon {
+pub(crate) fn start_peer(program: &str, seed: &str, flags: &[&str]) -> Daemon {
     let command = |_: &tempfile::TempDir, address: &str| {
         let mut command = Command::new(program);
         command.env_clear().arg(format!("--web.listen-address={address}"));
@@ -173,6 +171,11 @@ fn start_peer(program: &str, seed: &str, flags: &[&str]) -> Daemon {
         command
     };
     Daemon::start(command, "/health", Duration::from_secs(20))
+}
+
+/// The paths at which redis_exporter has the metrics of the nodes.
+pub(crate) fn list_peer_paths(cluster: &Cluster) -> Vec<String> {
+    cluster.nodes().iter().map(|node| format!("/scrape?target=redis://{node}")).collect()
 }
 
 fn count_polls(exporter: &mut Daemon) -> f64 {
@@ -196,7 +199,7 @@ fn run_passes(daemon: &mut Daemon, paths: &[String], passes: u32, interval: Dura
 }
 
 /// Fetches the paths one after the other.
-fn scrape(daemon: &mut Daemon, paths: &[String]) -> Vec<Page> {
+pub(crate) fn scrape(daemon: &mut Daemon, paths: &[String]) -> Vec<Page> {
     let mut pages = Vec::new();
     for path in paths {
         pages.push(daemon.page(path, Form::Prometheus));
