@@ -279,4 +279,4 @@ groups:
       - record: redis_commands_rejected_calls_total
         expr: max by (redis_cluster, instance, cmd) (label_replace(label_replace(max without (instance) (rediscluster_node_command_rejected_total), "instance", "$1", "redis_node", "(.+)"), "cmd", "$1", "command", "(.+)"))
       - record: redis_latency_percentiles_usec
-        expr: max by (redis_cluster, instance, cmd, quantile) (label_replace(label_replace(label_replace(max without (instance) (rediscluster_node_command_latency_seconds * 1e6), "instance", "$1", "redis_node", "(.+)"), "cmd", "$1", "command", "(.+)"), "quantile", "$1", "percentile", "(.+)"))
+        expr: max by (redis_cluster, instance, cmd, quantile) (label_replace(label_replace(label_replace(max without (instance) ((rediscluster_node_command_latency_seconds or label_replace(rediscluster_node_command_latency_seconds, "percentile", "$1.0", "percentile", "([0-9]+)")) * 1e6), "instance", "$1", "redis_node", "(.+)"), "cmd", "$1", "command", "(.+)"), "quantile", "$1", "percentile", "(.+)"))

@@ -39,7 +39,11 @@ impl Samples {
                 return fail("neither HELP, TYPE nor a sample");
             } else {
                 let Some((name, labels, value)) = sample(line) else { return fail("not a sample") };
-                if !this.types.contains_key(name) {
+                let of_histogram =
+                    ["_bucket", "_sum", "_count"].iter().find_map(|suffix| name.strip_suffix(suffix));
+                let is_of_histogram =
+                    of_histogram.is_some_and(|family| this.kind(family) == Some("histogram"));
+                if !this.types.contains_key(name) && !is_of_histogram {
                     return fail("a sample without TYPE");
                 }
                 match this.samples.get_mut(name) {
@@ -89,6 +93,12 @@ impl Samples {
     pub fn sum(&self, name: &str, labels: &[(&str, &str)]) -> f64 {
         assert!(self.all(name, labels).next().is_some(), "no {name} {labels:?}\n{}", self.like(name));
         self.all(name, labels).map(|(_, value)| value).sum()
+    }
+
+    /// The number of durations above a bound, such as `0.01`, in the histogram with these labels.
+    pub fn count_above(&self, histogram: &str, labels: &[(&str, &str)], bound: &str) -> f64 {
+        let up_to_bound = self.value(&format!("{histogram}_bucket"), &[labels, &[("le", bound)]].concat());
+        self.value(&format!("{histogram}_count"), labels) - up_to_bound
     }
 
     /// The value of a label of the series with these labels.

@@ -9,6 +9,7 @@ use crate::query::{NodeClient, call};
 use rce_analysis::history::History;
 use rce_cluster::commands::CommandId;
 use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::replying_node::Node;
 use rce_cluster::model::time::MonotonicTime;
 use rce_cluster::parse::client_names::{
     ClientName, ConnectionsByName, NamedConnections, OTHER, parse_client_names,
@@ -20,6 +21,12 @@ const PAUSE_PER_CONNECTION: Duration = Duration::from_millis(15);
 
 /// A node with more connections is not listed, because that would block it for more than about 60 ms.
 const MAX_CONNECTIONS: u32 = 20_000;
+
+/// The bytes of one connection in the reply, with a margin.
+const BYTES_PER_CONNECTION: u64 = 500;
+
+/// A reply of up to this many bytes is sent even by a full node, like those of a poll.
+const SMALL_REPLY_BYTES: u64 = 64 << 10;
 
 /// The most nodes that are queried at the same time, because each reply can have megabytes.
 const NODES_AT_ONCE: usize = 4;
@@ -46,7 +53,7 @@ impl ClientStatsReader {
         let mut due = Vec::new();
         for node in view.replying_nodes() {
             let connections = u32::try_from(node.amount("connected_clients")).unwrap_or(u32::MAX);
-            if connections > MAX_CONNECTIONS {
+            if connections > MAX_CONNECTIONS || !has_room_for_list(node, connections) {
                 history.add_client_list(node.member.id, list_without_names(connections));
                 continue;
             }
@@ -69,6 +76,15 @@ impl ClientStatsReader {
     }
 }
 
+/// Whether the reply fits below `maxmemory`. Otherwise it would make the node evict keys, or refuse writes. A cache that evicts anyway may
+/// spend 1 % of its memory on it.
+fn has_room_for_list(node: Node<'_>, connections: u32) -> bool {
+    let Some(limit) = node.maxmemory() else { return true };
+    let free = limit.saturating_sub(node.counted_memory().unwrap_or(limit));
+    let of_cache = if node.amount("evicted_keys") > 0 { limit / 100 } else { 0 };
+    u64::from(connections) * BYTES_PER_CONNECTION <= free.max(of_cache).max(SMALL_REPLY_BYTES)
+}
+
 async fn read_list(client: &mut NodeClient) -> Option<ConnectionsByName> {
     const ID: CommandId = CommandId::AllClients;
 
@@ -76,7 +92,7 @@ async fn read_list(client: &mut NodeClient) -> Option<ConnectionsByName> {
     Some(parse_client_names(replies.first()?.bytes()?))
 }
 
-/// Stands in for the list of a node with too many connections, so that the total of the cluster stays right.
+/// Stands in for the list of a node that cannot be listed without harm, so that the total of the cluster stays right.
 fn list_without_names(connections: u32) -> ConnectionsByName {
     let connections = NamedConnections { count: connections.into(), commands: Vec::new() };
     ConnectionsByName::from([(ClientName::new(OTHER, OTHER), connections)])

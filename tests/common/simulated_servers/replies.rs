@@ -82,6 +82,7 @@ impl RunningCluster {
             ["INFO", "commandstats"] => {
                 Reply::Bulk(self.workload(number).format_command_stats().into_bytes())
             }
+            ["LATENCY", "HISTOGRAM", commands @ ..] => self.workload(number).list_histograms(commands),
             ["SLOWLOG", "GET", _] => Reply::Array(Vec::new()),
             _ => match CommandId::ALL.into_iter().find(|command| command.definition().args == words) {
                 Some(command) => return self.write_simulated_reply(number, command, out),

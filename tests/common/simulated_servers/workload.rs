@@ -2,6 +2,7 @@
 
 use std::fmt::Write as _;
 
+use rce_cluster::model::reply::Reply;
 use rce_cluster::model::time::MonotonicTime;
 
 /// Uptime of the servers at the start of the simulation, in seconds.
@@ -109,6 +110,27 @@ impl Workload {
             .unwrap();
         }
         text
+    }
+
+    /// The reply to LATENCY HISTOGRAM for some commands. Each doubling of the duration has a tenth of the remaining calls.
+    pub(super) fn list_histograms(&self, commands: &[&str]) -> Reply {
+        let text = |text: &str| Reply::Bulk(text.into());
+
+        let mut items = Vec::new();
+        for (rate, command) in
+            (1..).zip(COMMANDS.split(' ')).filter(|(_, command)| commands.contains(command))
+        {
+            let calls = self.count(f64::from(rate)) as i64;
+            let buckets = (1..)
+                .zip([1, 2, 4, 8, 16, 33, 66])
+                .flat_map(|(step, micros)| [micros, calls - calls / 10_i64.pow(step)]);
+            let buckets = Reply::Array(buckets.map(Reply::Int).collect());
+            items.extend([
+                text(command),
+                Reply::Array(vec![text("calls"), Reply::Int(calls), text("histogram_usec"), buckets]),
+            ]);
+        }
+        Reply::Array(items)
     }
 
     pub(super) fn primary_offset(&self) -> u64 {

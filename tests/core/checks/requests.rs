@@ -2,6 +2,7 @@
 
 mod charts;
 mod cluster_state;
+mod command_totals;
 mod errors;
 mod excuses;
 mod expected_errors;

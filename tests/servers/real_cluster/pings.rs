@@ -6,15 +6,20 @@ use std::time::Duration;
 use common::exporter::Exporter;
 use common::real_servers::{Cluster, available, await_that, field, server};
 
+const PINGS: &str = "rediscluster_node_ping_seconds";
 const STALLS: &str = "rediscluster_node_stalls_total";
 /// An interval and a timeout with which only the first poll happens.
 const ONE_POLL: [&str; 2] = ["1h", "1m"];
 
-fn watch(node: &str, [interval, timeout]: [&str; 2], keys: &str) -> Exporter {
+fn watch(node: &str, pace: [&str; 2], keys: &str) -> Exporter {
+    watch_all(node, pace, keys, 3)
+}
+
+fn watch_all(node: &str, [interval, timeout]: [&str; 2], keys: &str, nodes: usize) -> Exporter {
     let config = format!("clusters: [{{name: e2e, seeds: ['{node}'], {keys}}}]");
     let exporter =
         Exporter::with_file_and(&config, &["--poll.interval", interval, "--poll.timeout", timeout]);
-    exporter.until("stalls are counted", |it| it.all(STALLS, &[]).count() == 3);
+    exporter.until("stalls are counted", |it| it.all(STALLS, &[]).count() == nodes);
     exporter
 }
 
@@ -49,6 +54,38 @@ fn short_freezes_of_a_server_are_stalls_and_those_of_the_exporter_are_not() {
     let all = exporter
         .until("the stalls are exported", |it| it.find(STALLS, &labels).is_some_and(|stalls| stalls >= 5.0));
     assert_eq!(all.value("rediscluster_node_requests_total", &labels), 0.0);
+}
+
+#[test]
+fn long_stall_counts_for_each_ping_that_was_due_and_a_stopped_exporter_for_none() {
+    if !available(&server()) {
+        return;
+    }
+
+    let cluster = Cluster::of(3, 1).node_timeout_ms(60_000).boot();
+    let node = cluster.primary(0);
+    let labels = [("redis_node", node)];
+    let exporter = watch_all(node, ["1s", "900ms"], "", 6);
+    exporter.until("only the primaries are timed", |it| it.all(&format!("{PINGS}_count"), &[]).count() == 3);
+
+    // The exporter stops while a reply is missing, and reads that reply seconds after its arrival.
+    cluster.stop(node);
+    sleep(Duration::from_millis(300));
+    exporter.signal("STOP");
+    cluster.resume(node);
+    sleep(Duration::from_secs(7));
+    exporter.signal("CONT");
+    exporter.fresh();
+    assert_eq!(exporter.fresh().count_above(PINGS, &labels, "5"), 0.0);
+
+    // Polls time out in this stall, and replace the connection.
+    cluster.stop(node);
+    sleep(Duration::from_secs(9));
+    cluster.resume(node);
+    let samples = exporter.until("the stall is counted", |it| it.count_above(PINGS, &labels, "5") > 0.0);
+    assert!(samples.count_above(PINGS, &labels, "5") >= 10.0);
+    assert!(samples.count_above(PINGS, &labels, "1") >= 25.0);
+    assert_eq!(samples.count_above(PINGS, &[("redis_node", cluster.primary(1))], "5"), 0.0);
 }
 
 #[test]

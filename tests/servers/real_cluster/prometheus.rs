@@ -4,9 +4,14 @@ use std::io::{BufRead, BufReader, Write};
 use std::net::TcpListener;
 use std::process::{Command, Stdio};
 
+use super::command_totals::start_exact_exporter;
+use common::application::Application;
 use common::exporter::Exporter;
 use common::prometheus::{Prometheus, get};
 use common::real_servers::{Cluster, available, await_that, free_port, server};
+
+const HISTOGRAMS: [&str; 2] = ["rediscluster_node_ping_seconds", "rediscluster_command_duration_seconds"];
+const OPTIONAL: [&str; 2] = ["rediscluster_client_connections", "rediscluster_key_prefix_keys"];
 
 /// Forwards every request to `target` as one for text format 0.0.4, because Prometheus always prefers OpenMetrics.
 fn start_text_proxy(target: String) -> String {
@@ -31,6 +36,20 @@ fn start_text_proxy(target: String) -> String {
     address
 }
 
+/// Starts an exporter with all metrics, and waits until it has them.
+fn start_with_all_metrics(cluster: &Cluster) -> Exporter {
+    let node = cluster.primary(0);
+    let _application = Application::start(node, &[&["SET", "{b}:1", "x"]]);
+    let exporter = start_exact_exporter(node, "client_stats: true, key_prefixes: true");
+
+    exporter.until("all nodes reply", |s| s.find("rediscluster_nodes_reachable", &[]) == Some(6.0));
+    for name in HISTOGRAMS.map(|name| format!("{name}_count")).into_iter().chain(OPTIONAL.map(str::to_owned))
+    {
+        exporter.until(&name, |s| s.all(&name, &[]).any(|(_, value)| value > 0.0));
+    }
+    exporter
+}
+
 #[test]
 fn prometheus_scrapes_both_formats() {
     if !available(&server()) || !available("prometheus") {
@@ -38,8 +57,7 @@ fn prometheus_scrapes_both_formats() {
     }
 
     let cluster = Cluster::of(3, 1).boot();
-    let exporter = Exporter::start(&[cluster.primary(0)]);
-    exporter.until("all nodes reply", |s| s.find("rediscluster_nodes_reachable", &[]) == Some(6.0));
+    let exporter = start_with_all_metrics(&cluster);
 
     let openmetrics =
         exporter.get("/metrics", "application/openmetrics-text;version=1.0.0").expect("a response");
@@ -58,6 +76,12 @@ fn prometheus_scrapes_both_formats() {
         assert!(prometheus.is_one(&covered), "{}", prometheus.query(&covered));
         let nodes = format!("count(rediscluster_node_up{{job=\"{job}\"}}==1)==bool 6");
         assert!(prometheus.is_one(&nodes), "{}", prometheus.query(&nodes));
+
+        for histogram in HISTOGRAMS {
+            let median =
+                format!("histogram_quantile(0.5, sum by (le) ({histogram}_bucket{{job=\"{job}\"}}))");
+            assert!(prometheus.is_one(&format!("{median} > bool 0")), "{}", prometheus.query(&median));
+        }
     }
 }
 
@@ -68,9 +92,7 @@ fn promtool_accepts_the_metrics() {
     }
 
     let cluster = Cluster::of(3, 1).boot();
-    let exporter = Exporter::start(&[cluster.primary(0)]);
-    exporter.until("all nodes reply", |s| s.find("rediscluster_nodes_reachable", &[]) == Some(6.0));
-    let text = exporter.text();
+    let text = start_with_all_metrics(&cluster).text();
 
     let mut promtool = Command::new("promtool")
         .args(["check", "metrics"])

@@ -67,6 +67,9 @@ fn tls_only_cluster_works_and_certificate_errors_are_reported() {
     let exporter =
         Exporter::with_file(&yaml(&seed, &format!("ca_file: {ca}, server_name: {NAME}, {mutual}")));
     assert_reachable(&exporter, cluster.nodes());
+    exporter.until("PINGs are timed below TLS", |s| {
+        s.all("rediscluster_node_ping_seconds_count", &[]).count() == 3
+    });
 
     exporter.reload(&yaml(&seed, &format!("ca_file: {ca}, server_name: {NAME}")));
     let labels = [("redis_node", address), ("error", "tls")];

@@ -184,7 +184,8 @@ fn assert_that_reads_change_nothing(hardship: Hardship) {
     write_keys(&cluster, cluster.primary(0), "b", "", 10_000);
     std::fs::write(operator.path("password"), "test-only").unwrap();
     let config = format!(
-        "{{poll: {{interval: 1s, timeout: 900ms}}, clusters: [{{name: hard, seeds: ['{}'], watched_keys: ['{{b}}1', '{{c}}queue']}}]}}",
+        "{{poll: {{interval: 1s, timeout: 900ms, slow_interval: 1s}}, clusters: [{{name: hard, seeds: ['{}'], watched_keys: ['{{b}}1', '{{c}}queue'], \
+         client_stats: true, key_prefixes: true}}]}}",
         cluster.primary(0)
     );
     std::fs::write(operator.path("config.yaml"), config).unwrap();

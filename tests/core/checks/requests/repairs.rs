@@ -12,6 +12,8 @@ const SAVE: [Each; 5] = [
     Ok("readonly", 1.0),
 ];
 const RESTORE: [Each; 3] = [Ok("exists", 5000.0), Ok("restore", 5000.0), Ok("asking", 100.0)];
+/// An exporter with `key_prefixes` on an older server.
+const SAMPLE: [Each; 2] = [Ok("scan", 2.0), Ok("memory|usage", 200.0)];
 /// The steps of version 0.5.0 send every key to every target.
 const REFUSED: [Each; 2] = [Failed("restore", "BUSYKEY", 3000.0), Rejected("restore", "MOVED", 6000.0)];
 
@@ -39,7 +41,7 @@ fn copied_keys_are_no_requests_and_raise_no_finding() {
     let usual = count_requests_around(&[], 24);
     assert!(usual[0] > 0.0);
 
-    for burst in [&SAVE[..], &RESTORE, &REFUSED] {
+    for burst in [&SAVE[..], &RESTORE, &REFUSED, &SAMPLE] {
         assert_eq!(count_requests_around(burst, 24), usual);
     }
 }

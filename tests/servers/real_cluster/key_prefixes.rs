@@ -1,0 +1,137 @@
+//! The keys and their memory by prefix, with real servers. The installed server and Valkey 9 list their keys in different ways.
+
+use std::thread::sleep;
+use std::time::Duration;
+
+use super::command_totals::start_exact_exporter;
+use super::denied_settings::{create_user, run, seed};
+use common::exporter::Exporter;
+use common::real_servers::{Cluster, available, field, server};
+use common::samples::Samples;
+
+const KEYS: &str = "rediscluster_key_prefix_keys";
+const BYTES: &str = "rediscluster_key_prefix_memory_bytes";
+const ENABLED: &str = "key_prefixes: true";
+
+/// Runs a test with a cluster of one node of each kind of server.
+fn with_each_server(test: fn(&Cluster, &str)) {
+    for program in [server(), "valkey-9".to_owned()].iter().filter(|program| available(program)) {
+        let cluster = Cluster::of(1, 0).program(program).conf("enable-debug-command yes").boot();
+        test(&cluster, cluster.primary(0));
+    }
+}
+
+/// Writes keys whose names begin with `start` and a colon, and have values of this many bytes.
+fn populate(cluster: &Cluster, start: &str, keys: u32, bytes: u32) {
+    let words = ["DEBUG", "POPULATE", &keys.to_string(), start, &bytes.to_string()];
+    assert_eq!(cluster.cli(cluster.primary(0), &words), "OK");
+}
+
+fn await_all_rounds(exporter: &Exporter) -> Samples {
+    exporter.until("there is a sample", |samples| samples.kind(KEYS).is_some());
+    for _ in 0..4 {
+        exporter.fresh();
+    }
+    exporter.fresh()
+}
+
+#[test]
+fn estimates_are_near_the_truth_also_for_a_hash_tag_and_name_no_person() {
+    with_each_server(|cluster, node| {
+        populate(cluster, "session", 30_000, 100);
+        populate(cluster, "report:{2027}", 20_000, 1000);
+        populate(cluster, "ann@example.com", 5000, 10);
+        populate(cluster, "customer4711", 20, 10);
+        cluster.cli(node, &["SETRANGE", "video:1", "30000000", "x"]);
+
+        let samples = await_all_rounds(&start_exact_exporter(node, ENABLED));
+
+        let prefixes = Vec::from_iter(samples.all(KEYS, &[]).map(|(labels, _)| labels["prefix"].as_str()));
+        assert_eq!(prefixes, ["report", "session", "other"]);
+        for (prefix, key, keys) in
+            [("session", "session:1000", 30_000.0), ("report", "report:{2027}:1000", 20_000.0)]
+        {
+            let bytes: f64 = cluster.cli(node, &["MEMORY", "USAGE", key]).parse().unwrap();
+            for (name, truth) in [(KEYS, keys), (BYTES, keys * bytes)] {
+                let estimate = samples.value(name, &[("prefix", prefix)]);
+                assert!(
+                    (0.8..1.2).contains(&(estimate / truth)),
+                    "{name} of {prefix}: {estimate}, and not {truth}"
+                );
+            }
+        }
+        assert!(samples.value("rediscluster_key_prefix_unexplained_memory_bytes", &[]) > 25e6);
+    });
+}
+
+#[test]
+fn samples_change_no_idle_time_and_are_no_hits_and_no_requests() {
+    with_each_server(|cluster, node| {
+        populate(cluster, "session", 500, 10);
+        let pair = [start_exact_exporter(node, ENABLED), start_exact_exporter(node, ENABLED)];
+
+        let samples = await_all_rounds(&pair[0]);
+
+        assert_eq!(samples.value(KEYS, &[("prefix", "session")]), 500.0);
+        for name in ["requests", "keyspace_hits", "keyspace_misses"] {
+            assert_eq!(samples.value(&format!("rediscluster_node_{name}_total"), &[]), 0.0, "{name}");
+        }
+        assert_eq!(samples.kind("rediscluster_command_calls_total"), None);
+        let idle_seconds: u32 = cluster.cli(node, &["OBJECT", "IDLETIME", "session:7"]).parse().unwrap();
+        assert!(idle_seconds >= 4, "{idle_seconds}");
+    });
+}
+
+#[test]
+fn node_whose_keys_have_all_expired_replies_while_writes_are_paused() {
+    with_each_server(|cluster, node| {
+        cluster.cli(node, &["DEBUG", "SET-ACTIVE-EXPIRE", "0"]);
+        cluster.cli(
+            node,
+            &["EVAL", "for i = 1, 5000 do redis.call('SET', KEYS[1] .. i, i, 'PX', 100) end", "1", "a:{b}"],
+        );
+        sleep(Duration::from_millis(200));
+        cluster.cli(node, &["CLIENT", "PAUSE", "60000", "WRITE"]);
+
+        let samples = await_all_rounds(&start_exact_exporter(node, ENABLED));
+
+        assert_eq!(samples.value("rediscluster_node_up", &[]), 1.0);
+        assert!(!cluster.cli(node, &["INFO", "commandstats"]).contains("randomkey"));
+    });
+}
+
+#[test]
+fn missing_permission_is_refused_once_and_access_prints_it() {
+    with_each_server(|cluster, node| {
+        populate(cluster, "session", 500, 10);
+        create_user(cluster, true);
+        cluster.cli(
+            node,
+            &["ACL", "SETUSER", "monitor", "+acl|users", "+slowlog|get", "+scan", "+cluster|getkeysinslot"],
+        );
+
+        let denied = start_exact_exporter(&seed(cluster), ENABLED);
+        denied.until("the note is there", |_| {
+            denied.get("/api/v1/clusters", "").unwrap().body.contains("key_prefixes_denied")
+        });
+        denied.fresh();
+        assert_eq!(denied.fresh().kind(KEYS), None);
+        let line = field(&cluster.cli(node, &["INFO", "commandstats"]), "cmdstat_memory|usage").unwrap();
+        assert!(line.contains("rejected_calls=1,"), "{line}");
+
+        create_user(cluster, true);
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, format!("clusters: [{{name: a, seeds: ['{}'], {ENABLED}}}]", seed(cluster)))
+            .unwrap();
+        let (_, text) = run(&["access", "--config.file", file.path().to_str().unwrap()]);
+        let line = text.lines().rfind(|line| line.starts_with("ACL SETUSER")).unwrap();
+        assert_eq!(cluster.cli(node, &Vec::from_iter(line.split(' '))), "OK");
+
+        let allowed = start_exact_exporter(&seed(cluster), ENABLED);
+        allowed
+            .until("the keys count", |samples| samples.find(KEYS, &[("prefix", "session")]) == Some(500.0));
+        assert!(
+            cluster.cli(node, &["ACL", "DRYRUN", "monitor", "GET", "session:1"]).contains("no permissions")
+        );
+    });
+}
