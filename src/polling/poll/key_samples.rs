@@ -12,6 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::{StreamExt, stream};
+use rand::seq::IndexedRandom;
 
 use super::background_reads::BackgroundReads;
 use super::nodes::Nodes;
@@ -35,7 +36,13 @@ const CLUSTER_SIZE: usize = 10 * MAX_SIZE;
 /// The least size of the sample of a primary.
 const MIN_SIZE: usize = 100;
 
-/// The most keys that one request lists or measures, so that it takes a server far less than a millisecond.
+/// The names that are listed of a slot beyond those that the sample takes. The very first names are not random, because the keys in one
+/// bucket of a hash table are in the order of their age.
+const SPARE_NAMES: u64 = 31;
+
+/// The most slots whose keys one request lists.
+const LISTS_PER_REQUEST: usize = 20;
+/// The most keys that one request scans or measures, so that it takes a server far less than a millisecond.
 const KEYS_PER_REQUEST: usize = 100;
 /// The most slots whose keys one request counts.
 const SLOTS_PER_REQUEST: usize = 512;
@@ -171,7 +178,7 @@ impl NodeSampler {
         names.retain(|name| name.len() <= LONGEST_NAME);
 
         let calls = Vec::from_iter(names.iter().map(|name| call(CommandId::MemoryUsage, name.as_slice())));
-        let sizes = send_in_parts(&mut self.client, CommandId::MemoryUsage, &calls).await?;
+        let sizes = send_in_parts(&mut self.client, CommandId::MemoryUsage, &calls, KEYS_PER_REQUEST).await?;
         for (name, reply) in names.iter().zip(sizes) {
             // The key may be gone by now.
             let Some(bytes) = reply.unsigned() else { continue };
@@ -194,10 +201,16 @@ async fn list_keys_of_slots(
     }
 
     let chosen = spread_over_slots(&keys_by_slot, size as u64, rand::random());
-    let calls =
-        Vec::from_iter(chosen.into_iter().map(|slot_and_count| call(CommandId::KeysInSlot, slot_and_count)));
-    let replies = send_in_parts(client, CommandId::KeysInSlot, &calls).await?;
-    Ok(replies.iter().flat_map(|reply| list_names(reply)).collect())
+    let calls = Vec::from_iter(
+        chosen.iter().map(|(slot, count)| call(CommandId::KeysInSlot, (slot, count + SPARE_NAMES))),
+    );
+    let replies = send_in_parts(client, CommandId::KeysInSlot, &calls, LISTS_PER_REQUEST).await?;
+
+    let mut names = Vec::with_capacity(size);
+    for ((_, count), reply) in chosen.into_iter().zip(replies) {
+        names.extend(list_names(reply.array().unwrap_or_default().sample(&mut rand::rng(), count as usize)));
+    }
+    Ok(names)
 }
 
 /// Lists about `size` keys from a cursor on, and advances the cursor. It stops at the end of the keys, so that none is listed twice.
@@ -209,13 +222,13 @@ async fn scan_keys(
     let mut names = Vec::new();
     while names.len() < size {
         let calls = [call(CommandId::Scan, (*cursor, "COUNT", KEYS_PER_REQUEST))];
-        let replies = send_in_parts(client, CommandId::Scan, &calls).await?;
+        let replies = send_in_parts(client, CommandId::Scan, &calls, 1).await?;
         let Some([next, keys]) = replies.first().and_then(|reply| reply.array()) else {
             return Err(SampleFailure::Failed);
         };
 
         let earlier = names.len();
-        names.extend(list_names(keys));
+        names.extend(list_names(keys.array().unwrap_or_default().iter()));
         *cursor = next.text().and_then(|text| text.parse().ok()).ok_or(SampleFailure::Failed)?;
         if *cursor == 0 || names.len() - earlier < MIN_KEYS_PER_SCAN {
             break;
@@ -224,8 +237,8 @@ async fn scan_keys(
     Ok(names)
 }
 
-fn list_names(reply: &Reply) -> impl Iterator<Item = Vec<u8>> {
-    reply.array().unwrap_or_default().iter().filter_map(Reply::bytes).map(<[u8]>::to_vec)
+fn list_names<'a>(replies: impl Iterator<Item = &'a Reply>) -> impl Iterator<Item = Vec<u8>> {
+    replies.filter_map(Reply::bytes).map(<[u8]>::to_vec)
 }
 
 /// Sends calls in several requests, and stops at the first error. The first request has a single call, so that a node logs a missing
@@ -234,11 +247,12 @@ async fn send_in_parts(
     client: &mut NodeClient,
     id: CommandId,
     calls: &[redis::Cmd],
+    calls_per_request: usize,
 ) -> Result<Vec<Arc<Reply>>, SampleFailure> {
     let Some((first, rest)) = calls.split_at_checked(1) else { return Ok(Vec::new()) };
 
     let mut all = Vec::with_capacity(calls.len());
-    for part in std::iter::once(first).chain(rest.chunks(KEYS_PER_REQUEST)) {
+    for part in std::iter::once(first).chain(rest.chunks(calls_per_request)) {
         for reply in client.send_calls(id, part).await.ok_or(SampleFailure::Failed)? {
             if let Reply::Error { code, text } = &*reply {
                 return Err(classify_error(&QueryError::from_error_reply(code, text)));

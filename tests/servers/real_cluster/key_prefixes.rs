@@ -65,6 +65,23 @@ fn estimates_are_near_the_truth_also_for_a_hash_tag_and_name_no_person() {
 }
 
 #[test]
+fn newest_keys_of_a_slot_have_the_same_chance_as_the_oldest() {
+    with_each_server(|cluster, node| {
+        for prefix in ["old", "middle", "new"] {
+            let script = "for tag = 1, 2000 do for i = 1, 8 do redis.call('SET', ARGV[1] .. ':{' .. tag .. '}' .. i, 1) end end";
+            cluster.cli(node, &["EVAL", script, "0", prefix]);
+        }
+
+        let samples = await_all_rounds(&start_exact_exporter(node, ENABLED));
+
+        for prefix in ["old", "middle", "new"] {
+            let keys = samples.value(KEYS, &[("prefix", prefix)]);
+            assert!((13_000.0..19_000.0).contains(&keys), "{prefix}: {keys}");
+        }
+    });
+}
+
+#[test]
 fn samples_change_no_idle_time_and_are_no_hits_and_no_requests() {
     with_each_server(|cluster, node| {
         populate(cluster, "session", 500, 10);
