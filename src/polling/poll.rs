@@ -6,6 +6,7 @@
 
 #![allow(clippy::disallowed_methods, reason = "part of the shell: polls are started by the clock")]
 
+mod alarm;
 mod background_reads;
 mod blocked_clients;
 mod change_log;

@@ -121,7 +121,7 @@ async fn send_ping(id: PingId, mut connection: FurtherConnection) -> FurtherConn
     if let Some(wait) = &mut node.wait {
         wait.end_further_ping(id, trip);
     }
-    node.read_pong(now());
+    node.read_pong();
     drop(node);
     connection
 }

@@ -1,9 +1,11 @@
 //! Sends PING between the polls to the nodes that serve clients, to measure stalls and the wait of a client. Polls alone would miss most
-//! short stalls. The replies of a tick are read together, because waking the process costs more than a PING.
+//! short stalls.
 
+use std::future::poll_fn;
 use std::panic::AssertUnwindSafe;
 use std::pin::pin;
 use std::sync::Arc;
+use std::task::{Poll, ready};
 use std::time::Duration;
 
 use futures_util::FutureExt;
@@ -12,10 +14,11 @@ use tokio::sync::{Notify, watch};
 use tokio::task::{JoinSet, unconstrained};
 use tokio::time::{sleep, timeout};
 
+use super::alarm::Alarm;
 use super::further_pings::{FurtherPings, WATCH_TIME};
 use super::ping_ticks::{self, Tick};
 use crate::panics::{choose_restart_pause, panic_message};
-use crate::query::{Connector, IdleConnection, SharedConnection};
+use crate::query::{Connector, IdleConnection, LOOK_INTERVAL, SharedConnection};
 use crate::system_clock::now;
 use rce_cluster::model::address::Target;
 use rce_cluster::model::log_message;
@@ -28,9 +31,8 @@ const COMPARED_NODES: usize = 6;
 /// Once a poll has taken this long, the PING task starts to examine its missing replies. Most polls are over sooner.
 const LONG_POLL: Duration = Duration::from_millis(40);
 
-/// Time from sending the PINGs to the first check for replies. Nearby nodes have replied by then, and reading this early is cheap, because
-/// the processor's caches are still warm.
-const FIRST_LOOK: Duration = Duration::from_millis(1);
+/// The shortest pause of the task. It must really pause, because only then the runtime asks the kernel for replies.
+const SHORTEST_PAUSE: Duration = Duration::from_millis(1);
 
 /// If the task has run for this long without a panic, its next panic counts as the first in a row.
 const RECOVERY_TIME: Duration = Duration::from_secs(60);
@@ -123,6 +125,7 @@ async fn run(nodes: &watch::Receiver<Vec<PingedNode>>, long_poll: &Notify, conne
     // another.
     let is_path_shared = connector.cluster.address_map.is_empty();
     let mut further = FurtherPings::new(Arc::clone(connector));
+    let mut alarm = Alarm::new();
     let mut last_tick = Tick::default();
     let mut may_lack_replies = false;
 
@@ -150,7 +153,11 @@ async fn run(nodes: &watch::Receiver<Vec<PingedNode>>, long_poll: &Notify, conne
         last_tick = tick;
         if sent > 0 {
             may_lack_replies = true;
-            sleep(FIRST_LOOK).await;
+            tokio::select! {
+                biased;
+                () = read_pongs(nodes) => {}
+                () = alarm.sleep(LOOK_INTERVAL) => {}
+            }
             continue;
         }
 
@@ -158,14 +165,30 @@ async fn run(nodes: &watch::Receiver<Vec<PingedNode>>, long_poll: &Notify, conne
         let next_tick = if has_watched_node { tick.end } else { tick.round.end() };
         let until_next_tick = next_tick.duration_since(now());
 
-        // The task pauses for at least `FIRST_LOOK`, because only a real pause lets the runtime ask the kernel for replies.
         if let Some(until_next_look) = until_next_look {
-            sleep(until_next_look.min(until_next_tick).max(FIRST_LOOK)).await;
+            alarm.sleep(until_next_look.min(until_next_tick).max(SHORTEST_PAUSE)).await;
         } else {
-            let notified = timeout(until_next_tick.max(FIRST_LOOK), long_poll.notified()).await;
-            may_lack_replies = notified.is_ok();
+            may_lack_replies = tokio::select! {
+                biased;
+                () = long_poll.notified() => true,
+                () = alarm.sleep(until_next_tick.max(SHORTEST_PAUSE)) => false,
+            };
         }
     }
+}
+
+/// Reads the replies to the PINGs that were just sent, as they arrive. The last node comes first, because the others have mostly replied
+/// before it.
+async fn read_pongs(nodes: &watch::Receiver<Vec<PingedNode>>) {
+    let mut done = 0;
+    poll_fn(|context| {
+        for node in nodes.borrow().iter().rev().skip(done) {
+            ready!(node.connection.lock().poll_pong(context));
+            done += 1;
+        }
+        Poll::Ready(())
+    })
+    .await;
 }
 
 /// Reads the replies that have arrived, and sends further PINGs to nodes that are late. Returns the time until the next check for replies,

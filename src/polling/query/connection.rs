@@ -1,5 +1,7 @@
 //! An open connection to a node.
 
+use std::pin::pin;
+use std::task::{Context, Poll, ready};
 use std::time::{Duration, Instant};
 
 use futures_util::FutureExt;
@@ -172,27 +174,23 @@ impl Connection {
         self.socket?.peek_arrival()
     }
 
-    /// Reads as much of the reply to the last PING as has arrived.
-    pub(super) fn read_pong(&mut self) -> PingState {
-        if self.ping != PingState::Sent {
-            return self.ping;
-        }
-
+    /// Reads the reply to a PING that was sent. If only a part has arrived, the caller is not woken for the rest, and must look again.
+    pub(super) fn poll_pong(&mut self, context: &mut Context<'_>) -> Poll<()> {
         let mut buffer = [0; 512];
-        let Some(size) = self.stream.read(&mut buffer).now_or_never() else { return self.ping };
+        let size = ready!(pin!(self.stream.read(&mut buffer)).poll(context));
         match &buffer[..size.unwrap_or(0)] {
             b"+PONG\r\n" => self.ping = PingState::Ready,
             // Any other single line, such as an error, leaves the connection usable.
             [line @ .., b'\n'] if !line.contains(&b'\n') => self.ping = PingState::Refused,
             // The end of the line has not arrived yet.
-            part @ [_, ..] if part.is_ascii() && !part.contains(&b'\n') => {}
+            part @ [_, ..] if part.is_ascii() && !part.contains(&b'\n') => return Poll::Pending,
             // The connection was closed, or the bytes are no reply to one PING.
             _ => {
                 self.ping = PingState::Refused;
                 self.is_broken = true;
             }
         }
-        self.ping
+        Poll::Ready(())
     }
 
     pub(super) fn next_request(&mut self, commands: Commands<'_>) -> Request {
@@ -353,7 +351,7 @@ mod tests {
         assert!(!connection.send_ping());
 
         server.write_all(b"+PO").await.unwrap();
-        assert!(connection.read_pong() == PingState::Sent);
+        assert!(connection.poll_pong(&mut Context::from_waker(std::task::Waker::noop())).is_pending());
 
         server.write_all(b"NG\r\n:1\r\n").await.unwrap();
         assert!(connection.probe_for_reuse(0.0));

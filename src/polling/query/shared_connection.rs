@@ -2,6 +2,7 @@
 //! need none of their own.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::task::{Context, Poll, Waker, ready};
 use std::time::Duration;
 
 use super::connection::{Connection, PingState};
@@ -88,7 +89,7 @@ impl IdleConnection {
 
     /// Reads a reply that has arrived. The runtime must have asked the kernel for replies since the last call.
     pub(crate) fn look_for_reply(&mut self, now: MonotonicTime) {
-        self.read_pong(now);
+        self.read_pong();
         if let Some(wait) = &mut self.wait {
             wait.add_look(now);
             self.close_decided_wait();
@@ -96,22 +97,27 @@ impl IdleConnection {
     }
 
     /// Reads the reply to the last PING if it has arrived.
-    pub(crate) fn read_pong(&mut self, now: MonotonicTime) {
+    pub(crate) fn read_pong(&mut self) {
+        let _is_missing = self.poll_pong(&mut Context::from_waker(Waker::noop())).is_pending();
+    }
+
+    /// Reads the reply to the last PING. Is ready at once if none is missing.
+    pub(crate) fn poll_pong(&mut self, context: &mut Context<'_>) -> Poll<()> {
         let Some(connection) = self.connection.as_mut().filter(|it| it.ping == PingState::Sent) else {
-            return;
+            return Poll::Ready(());
         };
 
         if self.timer.is_running()
             && let Some(arrived_at) = connection.peek_arrival()
         {
-            // The clock is read again, because the reply can be newer than `now`.
-            self.timer.add_arrival(arrived_at, self::now());
+            self.timer.add_arrival(arrived_at, now());
         }
-        if connection.read_pong() != PingState::Sent {
-            self.timer.give_up_timestamp();
-            let replied_at = (!connection.is_broken).then_some(now);
-            self.end_request(replied_at);
-        }
+        ready!(connection.poll_pong(context));
+
+        let replied_at = (!connection.is_broken).then(now);
+        self.timer.give_up_timestamp();
+        self.end_request(replied_at);
+        Poll::Ready(())
     }
 
     /// Tries to read from the idle connection. Returns whether there is one that the server has not closed.
@@ -133,7 +139,7 @@ impl IdleConnection {
     /// Takes the connection for a query; `None` if there is none that can be reused. If a PING is still unanswered, its wait continues for
     /// the query.
     pub(super) fn take_for_query(&mut self, certificate_seconds: f64) -> Option<Box<Connection>> {
-        self.read_pong(now());
+        self.read_pong();
         self.timer.give_up_timestamp();
         self.connection.take_if(|connection| !connection.probe_for_reuse(certificate_seconds));
         match self.connection {
