@@ -193,6 +193,7 @@ components:
         signals: { anyOf: [{ $ref: "#/components/schemas/Signals" }, { type: "null" }], description: Null before the first poll. }
         shards: { type: array, items: { $ref: "#/components/schemas/Shard" }, description: "Those with a problem first. Absent before the first poll, and in the list of all clusters." }
         signal_history: { $ref: "#/components/schemas/SignalHistory" }
+        usage: { $ref: "#/components/schemas/Usage" }
         findings: { type: array, items: { $ref: "#/components/schemas/Finding" }, description: Worst first. }
         migrations: { type: array, items: { $ref: "#/components/schemas/Transfer" }, description: "Speed and progress of the slots that move now, by source and target." }
         unknown: { type: array, items: { $ref: "#/components/schemas/Unknown" }, description: Checks without a result. }
@@ -280,6 +281,46 @@ components:
               role: { enum: [primary, replica, null] }
               up: { type: boolean }
               signals: { $ref: "#/components/schemas/Signals" }
+              ping_p50_seconds: { type: [number, "null"], description: "The median of the PINGs of the last two to four minutes. Null if the node gets none, or does not reply." }
+              ping_p99_seconds: { type: [number, "null"] }
+    Usage:
+      type: object
+      description: "What the whole cluster is used for. Absent before the first poll, and in the list of all clusters."
+      required: [commands, clients, key_prefixes, unexplained_memory_bytes]
+      properties:
+        commands:
+          type: array
+          description: The commands of applications between the last two slow polls, those with the most time first.
+          items:
+            type: object
+            required: [command, calls_per_second, time_ratio, mean_seconds, p99_seconds]
+            properties:
+              command: { type: string }
+              calls_per_second: { type: number }
+              time_ratio: { type: number, description: Share of the time of all these commands. }
+              mean_seconds: { type: number }
+              p99_seconds: { type: [number, "null"], description: Null without LATENCY HISTOGRAM. }
+        clients:
+          type: array
+          description: Those with the most connections first; empty without client_stats.
+          items:
+            type: object
+            required: [user, client_name, connections]
+            properties:
+              user: { type: string }
+              client_name: { type: string }
+              connections: { type: integer }
+        key_prefixes:
+          type: array
+          description: Estimates, those with the most memory first and other last; empty without key_prefixes.
+          items:
+            type: object
+            required: [prefix, keys, memory_bytes]
+            properties:
+              prefix: { type: string }
+              keys: { type: number }
+              memory_bytes: { type: number }
+        unexplained_memory_bytes: { type: [number, "null"], description: The memory of the keys that the samples do not explain. }
     SignalHistory:
       type: object
       description: The worst value of the cluster in each step of the last half hour, oldest first. Absent where `shards` is.
@@ -547,16 +588,18 @@ components:
         requests_per_second: { type: [number, "null"], description: Requests of applications to all nodes of the shard. }
         failed_ratio: { type: [number, "null"], description: The share of them that fails; null without requests. }
         response_seconds: { type: [number, "null"], description: Response time of the primary. }
+        ping_max_seconds: { type: [number, "null"], description: The longest PING to the primary since the previous poll. }
         busy_ratio: { type: [number, "null"], description: Share of the time in which the main thread of the primary works. }
         commands:
           type: array
           description: The commands that take most of the time of the primary, most first.
-          items:
+          items: &command_time
             type: object
             required: [command, time_ratio]
             properties:
               command: { type: string, description: As in INFO commandstats. }
               time_ratio: { type: number, description: Share of the elapsed time. A script includes the commands that it calls. }
+        replica_commands: { type: array, items: *command_time, description: "The same for the replicas, without replicated writes." }
         history:
           type: object
           description: "One value for each step, oldest first: the highest of its polls. The last step is not finished."
@@ -566,6 +609,7 @@ components:
             requests_per_second: &series { type: array, items: { type: [number, "null"] } }
             failed_ratio: *series
             response_seconds: *series
+            ping_max_seconds: *series
             busy_ratio: *series
     Incidents:
       type: object

@@ -40,7 +40,7 @@ impl Histogram {
     }
 
     /// Adds all durations of a histogram with the same bounds.
-    pub fn add_all(&mut self, other: &Self) {
+    pub(crate) fn add_all(&mut self, other: &Self) {
         for (bucket, count) in other.counts.into_iter().enumerate() {
             self.add_to_bucket(bucket, count);
         }
@@ -49,6 +49,22 @@ impl Histogram {
 
     pub fn count(&self) -> u64 {
         self.counts.into_iter().fold(0, u64::saturating_add)
+    }
+
+    /// Estimates the seconds within which this `share` of the durations lies, as `histogram_quantile` of Prometheus does; `None` without
+    /// durations. The result is at most the last bound.
+    pub fn estimate_quantile(&self, share: f64) -> Option<f64> {
+        let mut rank = share * self.count() as f64;
+        let mut lower_bound = 0.0;
+        for (bound, count) in self.list_buckets() {
+            if count > 0 && rank <= count as f64 {
+                let width = if bound.is_finite() { bound - lower_bound } else { 0.0 };
+                return Some(lower_bound + width * rank / count as f64);
+            }
+            rank -= count as f64;
+            lower_bound = bound;
+        }
+        None
     }
 
     /// The upper bound of each bucket, and the number of durations in that bucket alone. The last bound is infinite.
@@ -71,5 +87,20 @@ mod tests {
 
         assert_eq!(Vec::from_iter(histogram.list_buckets()), [(1.0, 2), (2.0, 2), (f64::INFINITY, 1)]);
         assert_eq!(histogram.sum, 7.0);
+    }
+
+    #[test]
+    fn quantile_is_interpolated_within_its_bucket_and_ends_at_the_last_bound() {
+        let mut histogram = Histogram::new(&[1.0, 3.0]);
+        assert_eq!(histogram.estimate_quantile(0.5), None);
+
+        for seconds in [0.5, 2.0, 2.0, 60.0] {
+            histogram.add_duration(seconds);
+        }
+
+        assert_eq!(
+            [0.25, 0.5, 0.99].map(|share| histogram.estimate_quantile(share)),
+            [Some(1.0), Some(2.0), Some(3.0)]
+        );
     }
 }

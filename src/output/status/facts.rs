@@ -15,6 +15,7 @@ pub(super) mod shards;
 pub(super) mod signal_words;
 pub(super) mod text;
 pub(super) mod urgency;
+pub(super) mod usage;
 pub(super) mod verdict;
 pub(super) mod watched_keys;
 pub(super) mod words;

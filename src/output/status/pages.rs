@@ -17,4 +17,5 @@ mod signals;
 mod slot_map;
 pub(super) mod start_page;
 mod step_line;
+mod usage;
 mod watched_keys;

@@ -11,4 +11,5 @@ pub(super) mod restart_plan;
 mod shard_table;
 pub(super) mod stop_answer;
 pub(super) mod style;
+mod usage;
 mod watched_keys;

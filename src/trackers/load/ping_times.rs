@@ -16,12 +16,38 @@ const EMPTY: Histogram = Histogram::new(&[
 /// replaced.
 const KEPT_SECONDS: f64 = 300.0;
 
+/// The recent PINGs are those of the present period and of the one before: of the last two to four minutes.
+const PERIOD_SECONDS: f64 = 120.0;
+
 /// The times of the PINGs to one node.
 #[derive(Clone, Copy, Debug)]
 pub struct PingTimes {
     /// All PINGs since the node began to get them.
     pub total: Histogram,
+    previous_period: Histogram,
+    period: Histogram,
+    period_began_at: MonotonicTime,
     last_added_at: MonotonicTime,
+}
+
+impl PingTimes {
+    fn new(now: MonotonicTime) -> Self {
+        Self { total: EMPTY, previous_period: EMPTY, period: EMPTY, period_began_at: now, last_added_at: now }
+    }
+
+    /// The PINGs of the last two to four minutes.
+    pub fn sum_recent(&self) -> Histogram {
+        let mut recent = self.period;
+        recent.add_all(&self.previous_period);
+        recent
+    }
+
+    fn advance_to(&mut self, now: MonotonicTime) {
+        if now.seconds_since(self.period_began_at) >= PERIOD_SECONDS {
+            self.previous_period = std::mem::replace(&mut self.period, EMPTY);
+            self.period_began_at = now;
+        }
+    }
 }
 
 #[derive(Clone, Debug, Default)]
@@ -33,6 +59,9 @@ impl PingTimeTracker {
         let now = view.polled_at;
         self.0.forget_departed(view);
         self.0.retain(|_, times| now.seconds_since(times.last_added_at) <= KEPT_SECONDS);
+        for times in self.0.values_mut() {
+            times.advance_to(now);
+        }
 
         for member in &view.members {
             let Some(snapshot) = &member.snapshot else { continue };
@@ -40,10 +69,11 @@ impl PingTimeTracker {
                 continue;
             }
 
-            let times = self.0.entry(member.id).or_insert(PingTimes { total: EMPTY, last_added_at: now });
+            let times = self.0.entry(member.id).or_insert_with(|| PingTimes::new(now));
             times.last_added_at = now;
             for time in &snapshot.pings.times {
                 times.total.add_duration(time.as_secs_f64());
+                times.period.add_duration(time.as_secs_f64());
             }
         }
         BTreeMap::clone(&self.0)

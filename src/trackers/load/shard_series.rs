@@ -117,7 +117,7 @@ impl SeriesTracker {
 /// What the nodes of one shard add up to in one poll. In a split brain it has two owners.
 #[derive(Clone, Default)]
 struct ShardSum {
-    /// The response time and the busy share of the shard's owners; `None` if the shard has no owner.
+    /// The response time, the longest PING and the busy share of the shard's owners; `None` if the shard has no owner.
     owners: Option<Point>,
     requests: f64,
     failed: f64,
@@ -144,6 +144,8 @@ impl ShardSum {
         let mut point = Point::default();
         let response_time = owner.snapshot.as_ref().and_then(|snapshot| snapshot.response_time);
         point.set(Figure::Response, response_time.map(|time| time.as_secs_f64()));
+        let longest_ping = owner.snapshot.as_ref().and_then(|snapshot| snapshot.pings.times.iter().max());
+        point.set(Figure::Ping, longest_ping.map(Duration::as_secs_f64));
         point.set(Figure::Busy, busy_ratio);
         if owner.query_error().is_some() {
             point.set_unreachable();

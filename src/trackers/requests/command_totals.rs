@@ -30,8 +30,21 @@ pub struct CommandTotal {
     calls: u64,
     /// `None` until a node has reported the durations of the command.
     durations: Option<Histogram>,
+    pub recent: RecentCalls,
     exported_from: MonotonicTime,
     last_called_at: MonotonicTime,
+}
+
+/// The calls of a command between the last two slow polls.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct RecentCalls {
+    pub per_second: f64,
+    /// The time of these calls on all nodes together, as a share of the elapsed time.
+    pub time_share: f64,
+    /// `None` until the durations of some calls were read. They are those of the period before until the next poll.
+    pub durations: Option<Histogram>,
+    /// Whether `durations` is from the period before.
+    has_old_durations: bool,
 }
 
 impl CommandTotal {
@@ -52,19 +65,39 @@ impl CommandTotals {
         self.0.iter().map(|(name, total)| (&**name, total))
     }
 
-    /// Adds the calls of a command in the `period` before `now`.
-    pub(super) fn add_calls(&mut self, command: &str, calls: u64, now: MonotonicTime, period: Duration) {
+    /// Begins the calls of a new slow poll.
+    pub(super) fn start_period(&mut self) {
+        for CommandTotal { recent, .. } in self.0.values_mut() {
+            let durations = if recent.has_old_durations { None } else { recent.durations };
+            *recent = RecentCalls { durations, has_old_durations: true, ..RecentCalls::default() };
+        }
+    }
+
+    /// Adds the calls of a command in the `period` before `now`, which have taken so many `seconds`.
+    pub(super) fn add_calls(
+        &mut self,
+        command: &str,
+        calls: u64,
+        seconds: f64,
+        now: MonotonicTime,
+        period: Duration,
+    ) {
         let has_place = self.0.contains_key(command) || self.make_place(command, now);
         let name = if has_place { command } else { OTHER };
 
         let total = self.0.entry(name.into()).or_insert(CommandTotal {
             calls: 0,
             durations: None,
+            recent: RecentCalls::default(),
             exported_from: now.plus(period.min(MAX_TIME_AT_ZERO)),
             last_called_at: now,
         });
         total.calls = total.calls.saturating_add(calls);
         total.last_called_at = now;
+        if !period.is_zero() {
+            total.recent.per_second += calls as f64 / period.as_secs_f64();
+            total.recent.time_share += seconds / period.as_secs_f64();
+        }
     }
 
     /// Adds the durations of calls that were added before.
@@ -72,6 +105,13 @@ impl CommandTotals {
         let name = if self.0.contains_key(command) { command } else { OTHER };
         let Some(total) = self.0.get_mut(name) else { return };
         total.durations.get_or_insert(durations.to_empty()).add_all(durations);
+
+        let recent = &mut total.recent;
+        if recent.has_old_durations {
+            recent.has_old_durations = false;
+            recent.durations = None;
+        }
+        recent.durations.get_or_insert(durations.to_empty()).add_all(durations);
     }
 
     /// Returns whether a new command can have totals of its own. If there is no free place, it takes that of an idle command.

@@ -86,8 +86,10 @@ impl CommandTracker {
         let mut sums = Vec::from_iter(sums);
         sums.sort_by(|(_, (_, one)), (_, (_, other))| other.total_cmp(one));
         let period = now.duration_since(self.last_slow_poll.unwrap_or(now));
-        for (command, (calls, _)) in sums {
-            Arc::make_mut(&mut self.totals).add_calls(&command, calls, now, period);
+        let totals = Arc::make_mut(&mut self.totals);
+        totals.start_period();
+        for (command, (calls, seconds)) in sums {
+            totals.add_calls(&command, calls, seconds, now, period);
         }
     }
 

@@ -2,6 +2,8 @@
 
 use serde_json::Value;
 
+use super::command_totals::start_exact_exporter;
+use super::denied_settings::run;
 use common::application::Application;
 use common::exporter::{CLUSTER, Exporter};
 use common::real_servers::{Cluster, available, await_that, server, set};
@@ -9,6 +11,44 @@ use common::real_servers::{Cluster, available, await_that, server, set};
 fn read_shard(exporter: &Exporter) -> Value {
     let response = exporter.get(&format!("/api/v1/clusters/{CLUSTER}/load"), "").unwrap();
     serde_json::from_str::<Value>(&response.body).unwrap()["shards"][0].take()
+}
+
+#[test]
+fn page_json_and_check_name_a_costly_command_on_a_replica_and_the_waits() {
+    if !available(&server()) {
+        return;
+    }
+
+    let cluster = Cluster::of(1, 1).boot();
+    let _writer = Application::start(cluster.primary(0), &[&["SET", "a", "1"]]);
+    let _reader = Application::start(
+        cluster.replica(0),
+        &[&["CLIENT", "SETNAME", "<reports>"], &["EVAL_RO", "for i = 1, 1e5 do end", "0"]],
+    );
+    let exporter = start_exact_exporter(cluster.primary(0), "client_stats: true, key_prefixes: true");
+    let read = |path: &str| exporter.get(path, "").unwrap().body;
+
+    await_that("both nodes have waits, and the script has durations", || {
+        let json: Value = serde_json::from_str(&read(&format!("/api/v1/clusters/{CLUSTER}"))).unwrap();
+        let nodes = json["clusters"][0]["shards"][0]["nodes"].as_array().unwrap();
+        let costliest = &json["clusters"][0]["usage"]["commands"][0];
+        nodes.iter().all(|node| node["ping_p99_seconds"].is_number())
+            && costliest["command"] == "eval_ro"
+            && costliest["p99_seconds"].is_number()
+    });
+    await_that("the load has the script", || {
+        read_shard(&exporter)["replica_commands"][0]["command"] == "eval_ro"
+    });
+
+    assert_eq!(read_shard(&exporter)["replica_commands"].as_array().unwrap().len(), 1);
+    let page = read(&format!("/clusters/{CLUSTER}"));
+    for text in ["of a replica", "Longest PING", "&lt;reports&gt;", "not in the samples"] {
+        assert!(page.contains(text), "{text}");
+    }
+    let (_, report) = run(&["check", "--format", "text", "--exporter", &exporter.address]);
+    for text in ["WAIT P99", "EVAL_RO", "<reports>", "not in the samples"] {
+        assert!(report.contains(text), "{text}:\n{report}");
+    }
 }
 
 #[test]

@@ -152,7 +152,7 @@ fn list_shards<'a>(result: &'a PollResult, signals: &[Signals]) -> Vec<ShardFact
     let mut shards: Vec<ShardFacts<'_>> = Vec::new();
     for shard in group_by_shard(view) {
         let first = shards.len();
-        for node in shard.members.iter().map(|index| NodeFacts::new(view, *index, signals[*index])) {
+        for node in shard.members.iter().map(|index| NodeFacts::new(result, *index, signals[*index])) {
             // If a pasted table does not show which node it is from, that node is only a placeholder.
             if view.is_pasted && node.member.role.is_none() && node.signals.memory.is_none() {
                 continue;

@@ -1,5 +1,6 @@
 //! Facts about one node, collected from its replies, the cluster view and earlier polls for the status page, the API and `check`.
 
+use rce_analysis::poll_result::PollResult;
 use rce_analysis::signals::Signals;
 use rce_cluster::model::cluster_nodes::{FailureFlag, NodeId, Role};
 use rce_cluster::model::cluster_view::{ClusterView, Member};
@@ -29,6 +30,8 @@ pub(in crate::status) struct NodeFacts<'a> {
     pub(in crate::status) version: Option<&'a str>,
     /// Response time of the first reply, seconds.
     pub(in crate::status) response_seconds: Option<f64>,
+    /// How long a client waits; `None` if the node does not reply, or gets no PINGs.
+    pub(in crate::status) wait: Option<ClientWait>,
     /// Whether the node itself reports `cluster_state:ok`.
     pub(in crate::status) cluster_state_ok: Option<bool>,
     /// INFO replication.
@@ -38,8 +41,27 @@ pub(in crate::status) struct NodeFacts<'a> {
     pub(in crate::status) signals: Signals,
 }
 
+/// The quantiles of the recent PINGs to a node, in seconds.
+#[derive(Clone, Copy)]
+pub(in crate::status) struct ClientWait {
+    pub(in crate::status) p50: f64,
+    pub(in crate::status) p99: f64,
+}
+
+impl ClientWait {
+    fn measure(result: &PollResult, member: &Member) -> Option<Self> {
+        if !member.is_up() {
+            return None;
+        }
+
+        let pings = result.history.ping_times.get(&member.id)?.sum_recent();
+        Some(Self { p50: pings.estimate_quantile(0.5)?, p99: pings.estimate_quantile(0.99)? })
+    }
+}
+
 impl<'a> NodeFacts<'a> {
-    pub(in crate::status) fn new(view: &'a ClusterView, index: usize, signals: Signals) -> Self {
+    pub(in crate::status) fn new(result: &'a PollResult, index: usize, signals: Signals) -> Self {
+        let view = &*result.view;
         let member = &view.members[index];
         let snapshot = member.snapshot.as_deref();
 
@@ -51,6 +73,7 @@ impl<'a> NodeFacts<'a> {
             error: member.query_error(),
             version: snapshot.and_then(NodeSnapshot::server_version),
             response_seconds: snapshot.and_then(|snapshot| Some(snapshot.response_time?.as_secs_f64())),
+            wait: ClientWait::measure(result, member),
             cluster_state_ok: snapshot
                 .and_then(|snapshot| Some(snapshot.cluster_info.as_ref().ok()?.state_ok)),
             replication: snapshot.and_then(|snapshot| snapshot.replication.as_ref().ok()),

@@ -21,6 +21,19 @@ pub(in crate::status) struct ShardRow<'a> {
     pub(in crate::status) points: Vec<Point>,
     /// The commands that take most of the time of the primary, most first.
     pub(in crate::status) commands: &'a [CommandTime],
+    /// The commands of readers that take most of the time of a replica, most first.
+    pub(in crate::status) replica_commands: Vec<&'a CommandTime>,
+}
+
+impl ShardRow<'_> {
+    /// The most expensive commands of all nodes, each with whether it runs on a replica.
+    pub(in crate::status) fn list_costliest_commands(&self) -> Vec<(&CommandTime, bool)> {
+        let mut commands = Vec::from_iter(self.commands.iter().map(|command| (command, false)));
+        commands.extend(self.replica_commands.iter().map(|command| (*command, true)));
+        commands.sort_by(|(one, _), (other, _)| other.share.total_cmp(&one.share));
+        commands.truncate(MAX_COMMANDS);
+        commands
+    }
 }
 
 /// The rows of the shards that have slots, with the points of the last `steps` steps.
@@ -36,8 +49,7 @@ pub(in crate::status) fn list_rows<'a>(
     for shard in shards {
         let owners = shard.members.iter().filter(|index| members[**index].owns_slots());
         let Some(index) = owners.max_by_key(|index| members[**index].config_epoch) else { continue };
-        let load = if members[*index].is_up() { result.history.loads.get(*index) } else { None };
-        let commands = load.and_then(|load| load.time_use.as_ref()).map_or(&[][..], |time| &time.commands);
+        let commands = list_commands(result, *index);
 
         rows.push(ShardRow {
             shard,
@@ -46,7 +58,30 @@ pub(in crate::status) fn list_rows<'a>(
             latest: series.find_latest(&shard.name),
             points: series.list_points(&shard.name, steps),
             commands: &commands[..commands.len().min(MAX_COMMANDS)],
+            replica_commands: list_replica_commands(result, shard),
         });
     }
     rows
+}
+
+/// The commands that take most of the time of a member; none if it does not reply.
+fn list_commands(result: &PollResult, index: usize) -> &[CommandTime] {
+    let load = if result.view.members[index].is_up() { result.history.loads.get(index) } else { None };
+    load.and_then(|load| load.time_use.as_ref()).map_or(&[], |time| &time.commands)
+}
+
+/// Lists the most expensive commands of a shard's replicas without the replicated writes, each with the replica on which it takes most time.
+fn list_replica_commands<'a>(result: &'a PollResult, shard: &Shard) -> Vec<&'a CommandTime> {
+    let replicas = shard.members.iter().filter(|index| !result.view.members[**index].is_primary());
+    let mut all = Vec::from_iter(replicas.flat_map(|index| list_commands(result, *index)));
+    all.sort_by(|one, other| other.share.total_cmp(&one.share));
+
+    let mut commands: Vec<&CommandTime> = Vec::new();
+    for command in all.into_iter().filter(|command| !command.name.is_replicated()) {
+        let is_new = commands.iter().all(|listed| listed.name != command.name);
+        if is_new && commands.len() < MAX_COMMANDS {
+            commands.push(command);
+        }
+    }
+    commands
 }

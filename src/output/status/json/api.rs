@@ -117,7 +117,7 @@ fn topology_to_json(result: &PollResult, now: Now) -> Json {
     let open: Vec<Json> =
         migrations.map(|open_migration| migration_to_json(view, open_migration, now)).collect();
     let signals = result.measure_signals().nodes.into_iter().enumerate();
-    let nodes = signals.map(|(index, signals)| node_to_json(&NodeFacts::new(view, index, signals)));
+    let nodes = signals.map(|(index, signals)| node_to_json(&NodeFacts::new(result, index, signals)));
 
     json!({
         "current_epoch": view.current_epoch,

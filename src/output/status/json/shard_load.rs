@@ -5,7 +5,7 @@ use serde_json::{Value as Json, json};
 use crate::status::ClusterStatus;
 use crate::status::facts::shard_row::{ShardRow, list_rows};
 use crate::status::facts::shards::group_by_shard;
-use rce_trackers::load::{Figure, STEP_SECONDS, ShardSeries};
+use rce_trackers::load::{CommandTime, Figure, STEP_SECONDS, ShardSeries};
 
 /// Returns the text of the reply. Each shard is turned into text separately, because 500 shards would take ten megabytes as JSON
 /// values.
@@ -32,16 +32,15 @@ pub(super) fn render_shards(status: &ClusterStatus<'_>, version: u32) -> String 
 }
 
 fn row_to_json(row: &ShardRow<'_>) -> Json {
-    let commands = row
-        .commands
-        .iter()
-        .map(|it| json!({ "command": it.name, "time_ratio": (it.share * 1e6).round() / 1e6 }));
+    let to_json =
+        |it: &CommandTime| json!({ "command": it.name, "time_ratio": (it.share * 1e6).round() / 1e6 });
     let mut json = json!({
         "shard": &*row.shard.name,
         "primary": &*row.primary.label,
         "slots": row.shard.slots.to_string(),
         "up": row.latest.is_up(),
-        "commands": commands.collect::<Json>(),
+        "commands": row.commands.iter().map(to_json).collect::<Json>(),
+        "replica_commands": row.replica_commands.iter().copied().map(to_json).collect::<Json>(),
         "history": { "up": row.points.iter().map(|point| point.is_up()).collect::<Json>() },
     });
 
@@ -50,6 +49,7 @@ fn row_to_json(row: &ShardRow<'_>) -> Json {
             Figure::Requests => "requests_per_second",
             Figure::Failed => "failed_ratio",
             Figure::Response => "response_seconds",
+            Figure::Ping => "ping_max_seconds",
             Figure::Busy => "busy_ratio",
         };
         json[key] = row.latest.get(figure).into();

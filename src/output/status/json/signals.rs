@@ -1,9 +1,10 @@
-//! The signals of a cluster, its shards and its nodes as JSON.
+//! The signals of a cluster, its shards and its nodes, and its usage, as JSON.
 
 use serde_json::{Value as Json, json};
 
 use crate::status::facts::cluster_facts::{ClusterFacts, ShardFacts};
 use crate::status::facts::node_facts::NodeFacts;
+use crate::status::facts::usage::Usage;
 use rce_analysis::poll_result::PollResult;
 use rce_analysis::signals::{Signal, Signals};
 use rce_cluster::model::cluster_nodes::Role;
@@ -53,11 +54,40 @@ pub(super) fn signals_to_json(signals: &Signals, view: &ClusterView) -> Json {
     })
 }
 
-/// Adds the shards with their nodes, and the last half hour of the signals, to the JSON of a cluster.
+/// Adds the shards with their nodes, the usage, and the last half hour of the signals, to the JSON of a cluster.
 pub(super) fn add_shards_and_history(cluster: &mut Json, result: &PollResult, wall: WallClock) {
     let facts = ClusterFacts::new(result);
     cluster["shards"] = facts.shards.iter().map(|shard| shard_to_json(shard, &result.view)).collect();
     cluster["signal_history"] = history_to_json(result, wall);
+    cluster["usage"] = usage_to_json(&Usage::new(result));
+}
+
+fn usage_to_json(usage: &Usage<'_>) -> Json {
+    let commands = usage.commands.iter().map(|it| {
+        json!({
+            "command": it.name,
+            "calls_per_second": it.calls_per_second,
+            "time_ratio": it.time_ratio,
+            "mean_seconds": it.mean_seconds,
+            "p99_seconds": it.p99_seconds,
+        })
+    });
+    let clients = usage
+        .clients
+        .iter()
+        .map(|it| json!({ "user": it.user, "client_name": it.name, "connections": it.connections }));
+    let prefixes = usage
+        .keys
+        .prefixes
+        .iter()
+        .map(|it| json!({ "prefix": it.prefix, "keys": it.keys, "memory_bytes": it.bytes }));
+
+    json!({
+        "commands": commands.collect::<Json>(),
+        "clients": clients.collect::<Json>(),
+        "key_prefixes": prefixes.collect::<Json>(),
+        "unexplained_memory_bytes": usage.keys.unexplained_bytes,
+    })
 }
 
 fn shard_to_json(shard: &ShardFacts<'_>, view: &ClusterView) -> Json {
@@ -72,6 +102,8 @@ fn node_to_json(node: &NodeFacts<'_>, view: &ClusterView) -> Json {
     let mut json =
         json!({ "node": &*member.label, "role": member.role.map(Role::as_str), "up": member.is_up() });
     json["signals"] = signals_to_json(&node.signals, view);
+    json["ping_p50_seconds"] = node.wait.map(|wait| wait.p50).into();
+    json["ping_p99_seconds"] = node.wait.map(|wait| wait.p99).into();
     json
 }
 

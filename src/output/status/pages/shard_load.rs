@@ -1,4 +1,4 @@
-//! Section "Load" of a cluster's page: a row for each shard with its requests, failed share, response time and busy share, each
+//! Section "Load" of a cluster's page: a row for each shard with its requests, failed share, longest PING and busy share, each
 //! with a chart, and the commands that take most time. In a large cluster, all but the most remarkable shards are folded.
 
 mod chart;
@@ -10,6 +10,7 @@ use maud::{Markup, html};
 
 use super::html::{render_badge, render_name, truncate};
 use super::step_line::GROWTH_STEPS;
+use super::usage;
 use crate::status::facts::shard_row::{ShardRow, list_rows};
 use crate::status::facts::shards::{Shard, find_severities};
 use crate::status::facts::verdict::Verdict;
@@ -56,7 +57,11 @@ pub(super) fn render_section(result: &PollResult, shards: &[Shard], api: &str, n
         });
     }
 
-    let table = Table { scales: find_scales(&rows), marks: Marks::new(result, shards, steps) };
+    // Without PINGs, the response time of the polls is all that is known about the latency.
+    let latency = if result.history.ping_times.is_empty() { Figure::Response } else { Figure::Ping };
+    let columns = [Figure::Requests, Figure::Failed, latency, Figure::Busy]
+        .map(|figure| (figure, find_scale(&rows, figure)));
+    let table = Table { columns, marks: Marks::new(result, shards, steps) };
     let (unfolded, folded) = rows.split_at(if is_large { UNFOLDED_ROWS } else { rows.len() });
     html! {
         section #load aria-labelledby="load-title" {
@@ -79,6 +84,7 @@ pub(super) fn render_section(result: &PollResult, shards: &[Shard], api: &str, n
                 "A gap is unknown. Red is a time in which the primary was unreachable. Vertical lines are events. "
                 a href={ (api) "/load" } { "All figures as JSON" } "."
             }
+            (usage::render_tables(result))
         }
     }
 }
@@ -130,18 +136,16 @@ impl Rank {
     }
 }
 
-/// The value at the top of the charts of each figure. All shards have the same scale, so that a hot shard stands out. Each scale
+/// The value at the top of the charts of a figure. All shards have the same scale, so that a hot shard stands out. Each scale
 /// has a minimum, such as 10 requests per second, so that noise stays flat.
-fn find_scales(rows: &[ShardRow<'_>]) -> [f64; Figure::ALL.len()] {
-    Figure::ALL.map(|figure| {
-        let peaks = rows.iter().filter_map(|row| Point::find_peak(&row.points, figure));
-        match figure {
-            Figure::Requests => round_up(peaks.fold(NOTABLE_REQUESTS, f64::max)),
-            Figure::Failed => round_up(peaks.fold(0.05, f64::max)),
-            Figure::Response => round_up(peaks.fold(0.01, f64::max)),
-            Figure::Busy => 1.0,
-        }
-    })
+fn find_scale(rows: &[ShardRow<'_>], figure: Figure) -> f64 {
+    let peaks = rows.iter().filter_map(|row| Point::find_peak(&row.points, figure));
+    match figure {
+        Figure::Requests => round_up(peaks.fold(NOTABLE_REQUESTS, f64::max)),
+        Figure::Failed => round_up(peaks.fold(0.05, f64::max)),
+        Figure::Response | Figure::Ping => round_up(peaks.fold(0.01, f64::max)),
+        Figure::Busy => 1.0,
+    }
 }
 
 /// Rounds up to 1, 2 or 5 times a power of ten: 130 becomes 200.
@@ -155,7 +159,8 @@ fn round_up(value: f64) -> f64 {
 }
 
 struct Table<'a> {
-    scales: [f64; Figure::ALL.len()],
+    /// The figure of each chart, with the value at its top.
+    columns: [(Figure, f64); 4],
     marks: Marks<'a>,
 }
 
@@ -164,7 +169,7 @@ impl Table<'_> {
         html! {
             thead { tr {
                 th scope="col" { "Shard" }
-                @for (figure, scale) in Figure::ALL.into_iter().zip(self.scales) {
+                @for (figure, scale) in self.columns {
                     th scope="col" { (name_figure(figure)) " " span.scale { "0 to " (format_figure(figure, scale).replace(".0 ", " ")) } }
                 }
                 th scope="col" { "Most time" }
@@ -185,16 +190,19 @@ impl Table<'_> {
                     @if let Some(name) = row.host_name { div { (render_name(name)) } }
                     div.quiet { (format_count(row.shard.slots.len(), "slot")) }
                 }
-                @for (figure, scale) in Figure::ALL.into_iter().zip(self.scales) {
-                    td {
+                @for (figure, scale) in self.columns {
+                    td data-name=(name_figure(figure)) {
                         (render_value(row, figure))
                         @if let Some(letters) = &letters { (letters) }
                         (chart.render(figure, scale, &lines))
                     }
                 }
                 td {
-                    @for command in row.commands {
-                        div { bdi { (truncate(&format_command(&command.name))) } " " span.quantity { (format_short_percent(command.share)) } }
+                    @for (command, is_on_replica) in row.list_costliest_commands() {
+                        div {
+                            bdi { (truncate(&format_command(&command.name))) } " " span.quantity { (format_short_percent(command.share)) }
+                            @if is_on_replica { " " span.quiet { "of a replica" } }
+                        }
                     }
                 }
             }
@@ -209,7 +217,7 @@ fn render_value(row: &ShardRow<'_>, figure: Figure) -> Markup {
     html! {
         @match latest {
             Some(value) => b { (format_figure(figure, value)) },
-            None if figure == Figure::Response && row.latest.is_up() == Some(false) => span.bad { "unreachable" },
+            None if matches!(figure, Figure::Response | Figure::Ping) && row.latest.is_up() == Some(false) => span.bad { "unreachable" },
             None if figure == Figure::Failed && row.latest.get(Figure::Requests) == Some(0.0) => span.quiet { "no requests" },
             None => span.quiet { "unknown" },
         }
@@ -222,6 +230,7 @@ fn name_figure(figure: Figure) -> &'static str {
         Figure::Requests => "Requests",
         Figure::Failed => "Failed",
         Figure::Response => "Response time",
+        Figure::Ping => "Longest PING",
         Figure::Busy => "Busy",
     }
 }
@@ -230,7 +239,7 @@ fn format_figure(figure: Figure, value: f64) -> String {
     match figure {
         Figure::Requests if value > 0.0 && value < 9.95 => format!("{value:.1}/s"),
         Figure::Requests => format!("{value:.0}/s"),
-        Figure::Response => format_response_time(value),
+        Figure::Response | Figure::Ping => format_response_time(value),
         Figure::Failed | Figure::Busy => format_short_percent(value),
     }
 }

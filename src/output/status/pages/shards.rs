@@ -23,7 +23,7 @@ use rce_cluster::model::plural::format_count;
 const MAX_CHECKS: usize = 4;
 
 const COLUMNS: [&str; 8] =
-    ["Node", "State", "Memory", "Keys", "Replication lag", "Fragmentation", "Gossip", "Response time"];
+    ["Node", "State", "Memory", "Keys", "Replication lag", "Fragmentation", "Gossip", "Wait p50, p99"];
 
 /// Renders the section; nothing if no node is known.
 pub(super) fn render_section(result: &PollResult, facts: &ClusterFacts<'_>) -> Markup {
@@ -142,7 +142,7 @@ fn render_node(
             td { (render_replication(facts, shard)) }
             td { (or_missing(render_value(signals, Signal::Fragmentation))) }
             td { (or_missing(render_value(signals, Signal::Gossip))) }
-            td { (or_missing(facts.response_seconds.map(|seconds| html! { (format_response_time(seconds)) }))) }
+            td { (render_wait(facts)) }
         }
     }
 }
@@ -176,6 +176,17 @@ fn render_state(facts: &NodeFacts<'_>, has_findings: bool) -> Markup {
         @if facts.cluster_state_ok == Some(false) { div.bad { "reports cluster_state:fail" } }
         @if !has_findings && facts.error.is_none() && !not_queried && !member.is_failed && member.flagged_by == 0 && facts.cluster_state_ok != Some(false) {
             "ok"
+        }
+    }
+}
+
+/// Renders how long a client waits. The cell of a node that replies and gets no PINGs, such as a replica without readers, is empty.
+fn render_wait(facts: &NodeFacts<'_>) -> Markup {
+    html! {
+        @if let Some(wait) = facts.wait {
+            span.quantity { (format_response_time(wait.p50)) "," } " " span.quantity { (format_response_time(wait.p99)) }
+        } @else if !facts.member.is_up() {
+            (render_missing(facts))
         }
     }
 }

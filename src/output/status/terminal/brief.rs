@@ -13,6 +13,7 @@ use super::check_report::list_verdict_parts;
 use super::paste::{list_paste_verdict_parts, list_refusals};
 use super::shard_table::ShardTable;
 use super::style::BOLD;
+use super::usage::list_usage_tables;
 use super::watched_keys::list_watched_key_lines;
 use crate::status::facts::open_migrations::{format_migrations, format_running_reshard};
 use crate::status::facts::problems::list_problems;
@@ -21,6 +22,7 @@ use crate::status::facts::urgency::Urgency;
 use crate::status::facts::verdict::{Verdict, compute_verdict};
 use rce_analysis::paste::PasteResult;
 use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::finding::Severity;
 use rce_cluster::model::formats::{format_seconds, join_first};
 use rce_cluster::model::plural::format_count;
 use rce_diagnosis::checks::MIGRATION_STALLED;
@@ -38,6 +40,9 @@ const MAX_FIRST_PROBLEMS: usize = 5;
 
 /// Maximum number of faults of a `nodes.conf` that are listed.
 const MAX_REFUSALS: usize = 5;
+
+/// Maximum number of commands, of clients and of key prefixes that are listed.
+const MAX_USAGE_ROWS: usize = 3;
 
 /// Maximum number of watched keys that are listed.
 const MAX_WATCHED_KEYS: usize = 5;
@@ -102,6 +107,7 @@ fn add_cluster(screen: &mut Screen<'_>, result: &PollResult, has_steps: bool) {
     screen.add_verdict(&list_verdict_parts(result, screen.style()));
 
     add_table(screen, result);
+    add_usage(screen, result);
     add_migrations(screen, result);
     add_watched_keys(screen, result);
     problems::add_problems(screen, result, has_steps);
@@ -179,6 +185,20 @@ fn add_migrations(screen: &mut Screen<'_>, result: &PollResult) {
         };
         screen.begin_block();
         screen.add_note(&text);
+    }
+}
+
+/// Adds the largest commands, clients and key prefixes. A cluster with a P1 or P2 leaves their room to the steps.
+fn add_usage(screen: &mut Screen<'_>, result: &PollResult) {
+    if matches!(compute_verdict(result), Verdict::Firing(Severity::P1 | Severity::P2)) {
+        return;
+    }
+
+    for lines in list_usage_tables(result, MAX_USAGE_ROWS) {
+        screen.begin_block();
+        for line in &lines {
+            screen.add_line(line);
+        }
     }
 }
 

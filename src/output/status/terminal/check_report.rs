@@ -7,6 +7,7 @@ use itertools::Itertools;
 use super::lines::{write_line, write_list};
 use super::shard_table::ShardTable;
 use super::style::{BOLD, CYAN, PART_GAP, TextOptions};
+use super::usage::list_usage_tables;
 use super::watched_keys::list_watched_key_lines;
 use crate::status::facts::check_results::{
     ReportedFinding, findings_by_severity, not_applicable_checks, unknown_checks,
@@ -32,6 +33,9 @@ use rce_diagnosis::problems::OpenFinding;
 /// The remark below the steps of a problem whose other nodes need different steps.
 pub(super) const STEPS_OF_FIRST_NODE: &str =
     "These steps are for the first node; --format json has those for each.";
+
+/// The most commands, clients and key prefixes that are listed.
+const MAX_USAGE_ROWS: usize = 10;
 
 /// Precedes the text of a last resort.
 pub(super) const LAST_RESORT: &str = "Last resort, not a next step:";
@@ -82,6 +86,9 @@ fn write_cluster(out: &mut String, result: &PollResult, options: &TextOptions) -
 
     write_all_findings(out, result, options)?;
     write_table(out, result, options)?;
+    for lines in list_usage_tables(result, MAX_USAGE_ROWS) {
+        writeln!(out, "\n{}", lines.join("\n"))?;
+    }
     write_list(out, "open migrations", open_migrations::format_migrations(result))?;
     write_list(out, "speed of migrations", open_migrations::format_transfers(result))?;
     write_list(out, "watched keys", list_watched_key_lines(view, MAX_WATCHED_KEYS).into_iter())?;

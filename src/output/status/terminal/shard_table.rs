@@ -20,7 +20,7 @@ use rce_analysis::signals::{MemoryUse, Signal, Signals};
 use rce_cluster::model::cluster_nodes::{NodeId, Role};
 use rce_cluster::model::control_characters::replace_control_characters;
 use rce_cluster::model::finding::Severity;
-use rce_cluster::model::formats::{format_seconds, format_short_percent};
+use rce_cluster::model::formats::{format_response_time, format_seconds, format_short_percent};
 use rce_trackers::load::STEP_SECONDS;
 
 /// The columns, from left to right.
@@ -32,6 +32,7 @@ enum Heading {
     Memory,
     FullIn,
     Hits,
+    Wait,
     Fragmentation,
     Replicas,
     Lag,
@@ -39,7 +40,7 @@ enum Heading {
 }
 
 /// The order in which columns get room in a narrow table. The first line of the report has the slot coverage, too.
-const PRIORITIES: [Heading; 10] = [
+const PRIORITIES: [Heading; 11] = [
     Heading::Primary,
     Heading::Fragmentation,
     Heading::Lag,
@@ -48,6 +49,7 @@ const PRIORITIES: [Heading; 10] = [
     Heading::FullIn,
     Heading::Slots,
     Heading::Memory,
+    Heading::Wait,
     Heading::Keys,
     Heading::Hits,
 ];
@@ -109,6 +111,7 @@ impl Heading {
             Self::Memory => "MEMORY",
             Self::FullIn => "FULL IN",
             Self::Hits => "HITS",
+            Self::Wait => "WAIT P99",
             Self::Fragmentation => "FRAGMENTATION",
             Self::Replicas => "REPLICAS",
             Self::Lag => "LAG",
@@ -283,6 +286,11 @@ impl Cells<'_> {
                 .full_in_seconds
                 .map(|seconds| if seconds > 0.0 { format_seconds(seconds) } else { "full".to_owned() }),
             Heading::Hits => signals.hit_rate.map(format_short_percent),
+            Heading::Wait => shard
+                .nodes()
+                .filter_map(|node| Some(node.wait?.p99))
+                .reduce(f64::max)
+                .map(format_response_time),
             Heading::Fragmentation => self.write_worst_node(shard, Signal::Fragmentation),
             Heading::Gossip => self.write_worst_node(shard, Signal::Gossip),
             Heading::Replicas if named.is_empty() => self.count_replicas(shard),

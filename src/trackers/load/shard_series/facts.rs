@@ -1,6 +1,6 @@
 //! The load of each shard in the last half hour, for the charts of the status page.
 //!
-//! A point takes eight bytes. The points of all shards are stored together by step, and a finished step never changes. So
+//! A point takes ten bytes. The points of all shards are stored together by step, and a finished step never changes. So
 //! all poll results share the finished steps, and a poll copies only the current one.
 
 use std::collections::{BTreeMap, VecDeque};
@@ -25,15 +25,17 @@ pub enum Figure {
     Failed,
     /// Response time of the shard's primary, in seconds.
     Response,
+    /// The longest PING to the shard's primary, in seconds.
+    Ping,
     /// The share of the time in which the main thread of the shard's primary works.
     Busy,
 }
 
 impl Figure {
-    pub const ALL: [Self; 4] = [Self::Requests, Self::Failed, Self::Response, Self::Busy];
+    pub const ALL: [Self; 5] = [Self::Requests, Self::Failed, Self::Response, Self::Ping, Self::Busy];
 }
 
-/// The four values of one shard at one time. Each is stored as a 16-bit code on a logarithmic scale, exact to three digits. A higher
+/// The values of one shard at one time. Each is stored as a 16-bit code on a logarithmic scale, exact to three digits. A higher
 /// value has a higher code, so codes can be compared without decoding them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Point([u16; Figure::ALL.len()]);
