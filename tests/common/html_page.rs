@@ -10,13 +10,14 @@ use super::plurals::assert_singular_after_one;
 const VOID: [&str; 5] = ["link", "meta", "br", "hr", "wbr"];
 
 /// All elements that the pages use. No frames, no forms, no inline style, no inline script.
-const ELEMENTS: [&str; 56] = [
+const ELEMENTS: [&str; 57] = [
     "a",
     "article",
     "b",
     "bdi",
     "body",
     "button",
+    "caption",
     "code",
     "dd",
     "details",
@@ -100,7 +101,7 @@ const ATTRIBUTES: [&str; 27] = [
 ];
 
 /// Attributes that only some elements have.
-const MORE: [&str; 7] = ["open", "type", "viewbox", "width", "start", "x", "y"];
+const MORE: [&str; 8] = ["data-name", "open", "type", "viewbox", "width", "start", "x", "y"];
 
 /// An element of a page.
 #[derive(Debug)]

@@ -3,20 +3,26 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use rce_analysis::history::History;
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::commands::{CommandId, CommandReply, Replies};
 use rce_cluster::model::address::Address;
 use rce_cluster::model::cluster_nodes::FailureFlag;
+use rce_cluster::model::cluster_view::Member;
 use rce_cluster::model::errors::{ErrorCause, QueryError};
+use rce_cluster::model::key_sample::KeySample;
 use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::node_snapshot::new_connections::ConnectionProbe;
 use rce_cluster::model::reply::Reply;
 use rce_cluster::model::service::Service;
 use rce_cluster::model::watched_keys::{ConsumerGroup, KeyContents, OverdueJobs, StreamGroups, WatchedKey};
+use rce_cluster::parse::client_names::parse_client_names;
+use rce_cluster::parse::latency_histogram::{Bucket, CommandHistogram};
 use rce_cluster::parse::parse_slow_log;
 use rce_output::metrics::{SampleSource, all_metrics};
 use rce_trackers::failover::FailoverTraffic;
 use rce_trackers::forecasts::{Forecast, Resource, Usage, UsageDetail};
+use rce_trackers::memory::SampleRound;
 
 use common::scenario::Analyzer;
 use common::simulated_cluster::{Cluster, START, Server};
@@ -58,22 +64,26 @@ pub(super) fn broken_cluster_on(service: Option<&'static Service>) -> Arc<PollRe
     let mut analyzer = Analyzer::new();
     analyzer.setup.cluster = NAME.into();
     analyzer.setup.service.service = service;
-    analyzer.add_to_snapshot = Some(Box::new(add_probe));
+    analyzer.add_to_snapshot = Some(Box::new(add_probe_and_ping));
 
     let mut results = Vec::new();
     for (number, mut cluster) in (0..).zip(polls) {
-        let commands = (5000 * (number + 1)).to_string();
+        let calls = u64::from(5000 * (number + 1));
+        let commands = calls.to_string();
         for name in cluster.names() {
             cluster = cluster.info(&name, "total_commands_processed", &commands);
         }
         let cluster = cluster.info("r2", "errorstat_WRONGPASS", &format!("count={number}"));
 
         let start = now().duration_since(START).saturating_sub(Duration::from_secs(40));
+        let primary = cluster.id("m2");
         let mut replies = cluster.later(start + Duration::from_secs(5) * number).replies();
         for node in replies.iter_mut().filter(|replies| replies.error.is_none()) {
             add_optional_replies(node, &commands);
         }
-        results.push(analyzer.replies(&replies).0);
+        let result = analyzer.replies(&replies).0;
+        add_reads_between_polls(&mut analyzer.history, result.view.member(primary).unwrap(), calls);
+        results.push(result);
     }
 
     // In the last poll, slot maps that differ and keys at risk hide the redundancy and the alerts.
@@ -116,8 +126,25 @@ fn build_watched_stream() -> WatchedKey {
     }
 }
 
-/// Lets the probe of one replica fail.
-fn add_probe(snapshot: &mut NodeSnapshot) {
+/// Adds the durations of a command, the clients and a sample of the keys.
+fn add_reads_between_polls(history: &mut History, primary: &Member, calls: u64) {
+    let buckets = vec![Bucket { max_micros: 16, calls }];
+    history.add_histograms(primary.id, &[CommandHistogram { command: "get".to_owned(), buckets }]);
+
+    let clients = format!("id=1 name=shop flags=N user=default tot-cmds={calls}\n");
+    history.add_client_list(primary.id, parse_client_names(clients.as_bytes()));
+
+    let mut sample = KeySample { population: 1000, memory: 200_000, ..KeySample::default() };
+    for _ in 0..100 {
+        sample.add_key(b"cart:1", 100, ":", 100);
+    }
+    history
+        .add_key_samples(SampleRound { samples: [(primary.shard.clone(), sample)].into(), is_denied: false });
+}
+
+/// Lets the probe of one replica fail, and adds a PING.
+fn add_probe_and_ping(snapshot: &mut NodeSnapshot) {
+    snapshot.pings.times.push(Duration::from_micros(300));
     snapshot.connection_probe = match snapshot.target.host() {
         _ if snapshot.info.is_err() => ConnectionProbe::NoReply,
         Some("10.0.0.5") => ConnectionProbe::Failed {

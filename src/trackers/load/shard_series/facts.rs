@@ -168,8 +168,8 @@ mod tests {
     }
 
     #[test]
-    fn keeps_three_digits_in_eight_bytes() {
-        assert_eq!(size_of::<Point>(), 8);
+    fn keeps_three_digits_in_two_bytes() {
+        assert_eq!(size_of::<Point>(), 2 * Figure::ALL.len());
 
         for digits in 100..1000 {
             for value in [f64::from(digits) / 1e7, f64::from(digits) / 1e3, f64::from(digits) * 1e4] {
