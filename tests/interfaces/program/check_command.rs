@@ -89,6 +89,7 @@ fn assert_documented_form(report: &Json, what: &str) {
             "signal_history",
             "signals",
             "unknown",
+            "usage",
             "verdict",
         ];
         assert_eq!(keys(cluster), wanted, "{what}");
