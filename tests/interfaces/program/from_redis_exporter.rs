@@ -119,7 +119,9 @@ fn unknown_flag_is_a_comment_and_a_warning_without_its_value() {
         (&["--include-new-metrics"][..], "--include-new-metrics is left out"),
         (&["--redis.token", "hunter2"], "--redis.token is left out"),
         (&["--redis.token=hunter2"], "--redis.token is left out"),
-        (&["--redis.token", "-hunter2"], "argument 2 is left out"),
+        (&["--redis.token", "--hunter2"], "argument 2 is left out"),
+        (&["--redis.password:hunter2"], "argument 1 is left out"),
+        (&["-include-new-metrics=hunter2"], "--include-new-metrics is left out"),
         (&["--redis.adr=h"], "did you mean `redis.addr`?"),
     ] {
         let (code, text, error) = convert(&[arguments, &["--redis.addr", "node:7000"]].concat(), &[]);
