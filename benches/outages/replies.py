@@ -195,6 +195,8 @@ REPLIES: dict[bytes, Reply] = {
 
 def find_reply(words: list[bytes]) -> Reply:
     name = b" ".join(words[:2]).upper()
+    if name.startswith(b"PING "):
+        return lambda node, now: bulk(words[1])
     if name == b"CLUSTER COUNTKEYSINSLOT":
         slot = int(words[2])
         return lambda node, now: b":%d\r\n" % (node.keys_per_slot * (slot in node.row.slots))
