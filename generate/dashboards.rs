@@ -4,6 +4,7 @@
 
 mod cluster;
 mod cluster_details;
+mod cluster_load;
 mod cluster_state;
 mod fleet;
 mod header;

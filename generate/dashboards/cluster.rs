@@ -1,7 +1,8 @@
-//! The dashboard of one cluster: its sections, and the panels that are always open.
+//! The dashboard of one cluster: its sections, and the panels about its state.
 
 use super::cluster_details as details;
-use super::cluster_state::{FailingCommands, find_verdict, find_worst_verdict};
+use super::cluster_load as load;
+use super::cluster_state::{FailingCommands, find_verdict, find_worst_verdict, state_if_all_is_well};
 use super::panel::*;
 use super::queries::*;
 use super::shared_panels::*;
@@ -13,11 +14,15 @@ const SCOPE: DashboardScope = DashboardScope::Cluster;
 
 pub(super) fn list_sections() -> Vec<Section> {
     vec![
-        Section::open("", list_first_screen()),
+        Section::open("", list_verdict()),
+        Section::open("", list_signals()),
+        Section::open("", load::list_overview()),
         Section::open("", list_totals()),
-        Section::open("", list_state()),
-        Section::open("", list_load()),
-        Section::closed("Commands", details::list_commands()),
+        Section::open("", load::list_causes()),
+        Section::open("", vec![build_node_table()]),
+        Section::closed("Checks and nodes over time", list_history()),
+        Section::closed("Load", load::list_details()),
+        Section::closed("Clients and key prefixes (client_stats, key_prefixes)", load::list_usage()),
         Section::closed("Queues and streams", list_watched_keys()),
         Section::closed("Slots", details::list_slots()),
         Section::closed("Topology", details::list_topology()),
@@ -29,7 +34,7 @@ pub(super) fn list_sections() -> Vec<Section> {
     ]
 }
 
-fn list_first_screen() -> Vec<Panel> {
+fn list_verdict() -> Vec<Panel> {
     let FailingCommands { requests, slots, harm_or_zero } = FailingCommands::new(SCOPE);
 
     vec![
@@ -84,6 +89,11 @@ fn list_first_screen() -> Vec<Panel> {
             .query(max(ALL, FRAGMENTATION))
             .runbooks(&["fragmentation_high", "fragmentation_elevated"]),
         build_problem_table(),
+    ]
+}
+
+fn list_signals() -> Vec<Panel> {
+    let signals = [
         graph("Uncovered slots by reason", COUNT)
             .about(
                 "*unassigned*: no owner. *owner_gone*: the address of the owner is lost, or another node \
@@ -108,28 +118,29 @@ fn list_first_screen() -> Vec<Panel> {
             graph("Fragmentation in bytes", BYTES).nodes(peak(NODE, "@node_memory_fragmentation_bytes")),
         ),
         finish_gossip(
-            graph("Gossip messages by node", MESSAGE_RATE)
-                .nodes(sum(NODE, burst_rate("redis_node, type", GOSSIP))),
+            graph("Gossip messages by node", MESSAGE_RATE).nodes(sum(NODE, rate("redis_node, type", GOSSIP))),
         ),
-    ]
+    ];
+    signals.map(|graph| graph.height(7)).into()
 }
 
 fn build_problem_table() -> Panel {
     let open = min("check, severity, position, redis_node, headline, first_step", SCOPE.keep_best(PROBLEMS));
 
-    start_problem_table("What is wrong, and what to do first", 8)
+    start_problem_table("What is wrong, and what to do first")
         .about(
             "One row for each open problem (P1, P2, P3), without its consequences. Problems that have \
              ended in the time range follow, with the time at which they were last seen. A problem is \
-             listed as ended only if an exporter saw its end. The status page has all nodes and all \
-             steps.",
+             listed as ended only if an exporter saw its end. *Inspect* on a cell shows its whole \
+             text. The status page has all nodes and all steps.",
         )
-        .label("Problem", 380, PROSE, "headline")
+        .label("Problem", 640, PROSE, "headline")
         .label("First step", 0, PROSE, "first_step")
         .label("Node", 160, NODE_LINK, "redis_node")
         .column("Since", 115, TIME, format!("1000 * bottomk by (check) (1, {open})"))
         .column("Until", 115, TIME, find_ended_problems())
         .label("Runbook", 190, RUNBOOK_LINK, "check")
+        .query(state_if_all_is_well(SCOPE))
 }
 
 /// The query for the problems that have ended. It returns the last text of each check whose end an exporter has seen, and the
@@ -170,13 +181,7 @@ fn list_totals() -> Vec<Panel> {
         tile("Requests per second", RATE)
             .about("Requests of applications to all nodes, without monitoring, logins and replication.")
             .query(sum(ALL, present_rate(NODE, "@node_requests_total"))),
-        tile("Memory, fullest node", PERCENT.decimals(0))
-            .about(
-                "Used memory as a share of maxmemory, or of the memory of the host. A cache that evicts \
-                 keys is normally full.",
-            )
-            .query(max(ALL, MEMORY_USAGE))
-            .runbooks(&["memory_exhaustion"]),
+        build_memory_tile("Memory, fullest node"),
         build_time_until_full(),
     ]
 }
@@ -219,14 +224,20 @@ fn build_node_table() -> Panel {
         .column("State", 60, CLUSTER_STATE, max(NODE, "@node_cluster_state_ok"))
         .column("Flagged by", 95, COUNT.warn_from(1.0, "orange"), max(NODE, "@node_suspected_by"))
         .column("Slots", 60, COUNT, max(NODE, "@node_slots_owned"))
-        .column("Memory", 75, PERCENT.decimals(0), max(NODE, MEMORY_USAGE))
+        .column("Memory", 90, MEMORY_SHARE, find_fullest_node(NODE))
         .column("Lag", 80, LAG, min(NODE, "@node_replication_lag_bytes"))
         .column("Response", 85, RESPONSE_TIME, max(NODE, "@node_response_seconds"))
         .column("Clients", 70, COUNT, max(NODE, "@node_clients_connected"))
         .column("Uptime", 95, UPTIME, min(NODE, "@node_uptime_seconds"))
         .label("Version", 85, TEXT, "version")
         .sort_by(&["Reachable", "-Finding", "Shard of", "Role"])
-        .runbooks(&["node_failed", "node_unreachable", "node_suspected", "slots_uncovered"])
+        .runbooks(&[
+            "node_failed",
+            "node_unreachable",
+            "node_suspected",
+            "slots_uncovered",
+            "memory_exhaustion",
+        ])
 }
 
 const AVAILABILITY: Style =
@@ -239,9 +250,8 @@ fn find_firing_checks() -> String {
     format!(r#"{CHECK_FIRES} * label_join({firing}, "alert", " ", "severity", "check")"#)
 }
 
-fn list_state() -> Vec<Panel> {
+fn list_history() -> Vec<Panel> {
     vec![
-        build_node_table(),
         timeline("Firing checks", VERDICT)
             .about(
                 "The verdict, and all checks that fired in the time range: P1, P2, P3. The earliest check \
@@ -257,116 +267,5 @@ fn list_state() -> Vec<Panel> {
             .series("worst node", format!("({} == bool 0) or vector(2)", agreed_peak(ALL, "@nodes_down")))
             .nodes(agreed_dip(NODE, "@node_up") + " == 0")
             .runbooks(&["node_unreachable", "node_failed", "node_suspected"]),
-        tile("Slot conflicts", COUNT.warn_from(1.0, "red"))
-            .about(
-                "Slots that two or more primaries claim: a split brain. Both sides may accept writes. The \
-                 writes of one side will be lost.",
-            )
-            .query("max(@slots_contested)")
-            .runbooks(&["split_brain"])
-            .width(3),
-        tile("Spare votes", COUNT.warn_below(1.0, "red").states(&[("0", "0", "orange")]))
-            .about(
-                "Voting primaries that reach each other, minus the votes that a failover needs. Below 0, \
-                 no failover can happen. At 0, one more failed primary prevents all failovers.",
-            )
-            .query("max(@voting_primaries_reachable - @quorum_size)")
-            .runbooks(&["quorum_lost", "node_failed"])
-            .width(3),
-        tile("Network partitions", PARTITIONS)
-            .about("Number of groups into which the nodes are split. The nodes of a group reach each other.")
-            .query("max(@partitions)")
-            .runbooks(&["partitioned", "view_incomplete"])
-            .width(3),
-        tile("Distinct slot maps", COUNT.warn_from(2.0, "orange"))
-            .about("Different slot maps among the nodes that reply. 1: all agree.")
-            .query("max(@slot_maps)")
-            .runbooks(&["slot_maps_disagree", "view_incomplete"])
-            .width(3),
-        tile("Last poll", POLL_AGE)
-            .about("Age of the last poll, and of everything on this page. Above 120 s it counts as a P2.")
-            .query("time() - max(@poll_timestamp_seconds)")
-            .width(3),
-    ]
-}
-
-const HITS: &str = "@node_keyspace_hits_total";
-const MISSES: &str = "@node_keyspace_misses_total";
-
-fn list_load() -> Vec<Panel> {
-    vec![
-        graph("Requests by node", RATE)
-            .about("Requests of applications per second. Commands inside scripts are included.")
-            .nodes(burst_rate(NODE, "@node_requests_total")),
-        graph("Failed requests", RATE)
-            .about(
-                "Requests of applications that got an error, per second and node. Redirects and other \
-                 errors of normal operation are left out.",
-            )
-            .nodes(burst_rate(NODE, "@node_requests_failed_total"))
-            .runbooks(&["commands_refused"]),
-        graph("Errors by code", RATE)
-            .about(
-                "Failed requests and refused logins of applications per second. The errors of the \
-                 exporter, redirects and other errors of normal operation are left out.",
-            )
-            .series("{{error}}", burst_rate("error", "@request_errors_total") + IF_SEEN)
-            .runbooks(&["requests_failing"])
-            .if_empty("No errors known"),
-        start_response_time().nodes(peak(NODE, "@node_response_seconds")).series_as(
-            Look::Dots,
-            "{{redis_node}} stall",
-            stall_length(NODE),
-        ),
-        graph("Busy share by node", PERCENT)
-            .about("Share of the time in which the main thread works. At 100 %, requests wait in line.")
-            .nodes(peak(NODE, "@node_busy_ratio"))
-            .limit("busy_ratio")
-            .runbooks(&["node_saturated"]),
-        graph("CPU by node", PERCENT)
-            .about("CPU time of the server process: 100 % is one core.")
-            .nodes(cpu_rate(NODE, "seconds_total")),
-        graph("Hit rate by node", PERCENT)
-            .about("Share of the lookups that found their key.")
-            .nodes(format!("1 / (1 + {} / {}) >= 0", rate(NODE, MISSES), rate(NODE, HITS)))
-            .if_empty("No lookups known")
-            .lowest_first(),
-        graph("Time by command", PERCENT)
-            .about(
-                "Time that all nodes spend on each command: 100 % is one main thread. A script includes \
-                 the commands that it calls. Each node reports its most expensive commands, without those \
-                 of the exporter.",
-            )
-            .series("{{command}}", sum("command", peak("redis_node, command", "@node_command_time_ratio")))
-            .runbooks(&["node_saturated"]),
-        graph("Time by activity", PERCENT)
-            .about(
-                "What the main threads of all nodes spend their time on: 100 % is one main thread. \
-                 Commands, expiry and fork are measured, and the other shares are estimates.",
-            )
-            .series(
-                "{{activity}}",
-                sum("activity", peak("redis_node, activity", "@node_activity_time_ratio")),
-            )
-            .runbooks(&["node_saturated"]),
-        graph("Used memory", BYTES)
-            .about("Memory that the servers have allocated.")
-            .nodes(peak(NODE, "@node_memory_used_bytes")),
-        graph("Keys by primary", COUNT)
-            .about(
-                "Keys in all databases of each primary with slots. Each point is the lowest value since \
-                 the previous point.",
-            )
-            .nodes(sum(NODE, dip("redis_node, db", "@node_keys")) + OF_PRIMARIES),
-        graph("Connections by node", COUNT)
-            .about("Connections of clients. Those of replicas and of the cluster bus do not count.")
-            .nodes(peak(NODE, "@node_clients_connected")),
-        graph("Network traffic", BYTE_RATE)
-            .about(
-                "Bytes per second on the client ports of all nodes, including replication. The cluster \
-                 bus does not count.",
-            )
-            .series("received", sum(ALL, rate(NODE, "@node_net_received_bytes_total")))
-            .series("sent", sum(ALL, rate(NODE, "@node_net_sent_bytes_total"))),
     ]
 }

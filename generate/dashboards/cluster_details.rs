@@ -50,6 +50,20 @@ pub(super) fn list_slots() -> Vec<Panel> {
             .about("Failures of nodes, one after the other, that the weakest shard survives now.")
             .query(min(ALL, max("redis_shard", "@shard_failures_survived")))
             .runbooks(&["failover_not_ready"]),
+        tile("Slot conflicts", COUNT.warn_from(1.0, "red"))
+            .about(
+                "Slots that two or more primaries claim: a split brain. Both sides may accept writes. The \
+                 writes of one side will be lost.",
+            )
+            .query("max(@slots_contested)")
+            .runbooks(&["split_brain"]),
+        tile("Spare votes", COUNT.warn_below(1.0, "red").states(&[("0", "0", "orange")]))
+            .about(
+                "Voting primaries that reach each other, minus the votes that a failover needs. Below 0, \
+                 no failover can happen. At 0, one more failed primary prevents all failovers.",
+            )
+            .query("max(@voting_primaries_reachable - @quorum_size)")
+            .runbooks(&["quorum_lost", "node_failed"]),
         graph("Unserved slots by reason", COUNT)
             .about(
                 "Average number of slots without service, also between two scrapes. An outage that is \
@@ -57,10 +71,7 @@ pub(super) fn list_slots() -> Vec<Panel> {
             )
             .series(
                 "{{reason}}",
-                format!(
-                    "clamp_max({}, 16384){IF_SEEN}",
-                    burst_rate("reason", "@slots_unserved_seconds_total")
-                ),
+                format!("clamp_max({}, 16384){IF_SEEN}", rate("reason", "@slots_unserved_seconds_total")),
             )
             .runbooks(&["slots_flapping"]),
         graph("Slots by primary", COUNT)
@@ -70,41 +81,8 @@ pub(super) fn list_slots() -> Vec<Panel> {
     ]
 }
 
-/// The rate of a counter on all nodes, by command.
-fn sum_by_command(counter: &str) -> String {
-    sum("command", rate("redis_node, command", counter))
-}
-
-pub(super) fn list_commands() -> Vec<Panel> {
-    vec![
-        graph("Calls by command", RATE)
-            .about(
-                "Calls per second on all nodes, including those of monitoring and replication. The \
-                 exporter needs the setting `command_stats`.",
-            )
-            .series("{{command}}", sum_by_command("@node_command_calls_total"))
-            .if_empty("unknown: needs command_stats"),
-        graph("Latency by command", SECONDS)
-            .about(
-                "Average execution time of a call on all nodes. With `latency_stats`, also the highest \
-                 99th percentile of a node since its statistics were reset. The exporter needs the \
-                 setting `command_stats`.",
-            )
-            .series(
-                "{{command}}",
-                format!(
-                    "{} / ({} > 0)",
-                    sum_by_command("@node_command_duration_seconds_total"),
-                    sum_by_command("@node_command_calls_total")
-                ),
-            )
-            .series("{{command}} p99", peak("command", r#"@node_command_latency_seconds{percentile="99"}"#))
-            .if_empty("unknown: needs command_stats"),
-    ]
-}
-
 pub(super) fn list_topology() -> Vec<Panel> {
-    vec![
+    let panels = [
         graph("Nodes by role", COUNT)
             .about("Known nodes, primaries and replicas.")
             .series("known", peak(ALL, "@nodes_known"))
@@ -131,24 +109,8 @@ pub(super) fn list_topology() -> Vec<Panel> {
             .series_as(Look::Bars, "failovers", count_events(ALL, "@failovers_total") + IF_SEEN)
             .series_as(Look::Dots, "{{kind}}", count_events("kind", "@topology_changes_total") + " > 0")
             .runbooks(&["failover_happened"]),
-        graph("Voting primaries", COUNT)
-            .about(
-                "All voting primaries, and those that reach each other. No failover can happen while the \
-                 line *reachable* is below the red line.",
-            )
-            .series("voting primaries", peak(ALL, "@voting_primaries"))
-            .series("reachable", "max(min_over_time(@voting_primaries_reachable[$__rate_interval]))")
-            .series_as(Look::Line("red"), "quorum", "max(@quorum_size)")
-            .runbooks(&["quorum_lost", "too_few_primaries"]),
-        graph("Configuration epochs", COUNT)
-            .about(
-                "Configuration epoch of each primary with slots, and the current epoch of the cluster. \
-                 Two primaries with the same epoch are a problem.",
-            )
-            .nodes(peak(NODE, "@node_config_epoch") + OF_PRIMARIES)
-            .series("current", peak(ALL, "@current_epoch"))
-            .runbooks(&["epoch_collision"]),
-    ]
+    ];
+    panels.map(|panel| panel.width(6)).into()
 }
 
 const LINK_STATE: Style = COUNT.states(&[
@@ -167,7 +129,7 @@ fn find_link_states() -> String {
 }
 
 pub(super) fn list_replication() -> Vec<Panel> {
-    vec![
+    let panels = [
         graph("Replication lag in seconds", SECONDS)
             .about(
                 "How old the data of each replica is: the writes of this time would be lost in a \
@@ -192,9 +154,6 @@ pub(super) fn list_replication() -> Vec<Panel> {
             .series("worst link", min(ALL, find_link_states()) + " or vector(3)")
             .nodes(format!("({}) < 2", find_link_states()))
             .runbooks(&["replica_link_down"]),
-        graph("Replication traffic", BYTE_RATE)
-            .about("Bytes per second that each primary sends to its replicas, full syncs included.")
-            .nodes(rate(NODE, "@node_replication_sent_bytes_total") + OF_PRIMARIES),
         graph("Full and partial syncs", COUNT)
             .about("Full syncs within 15 minutes by primary, and partial syncs of all nodes.")
             .nodes(max(NODE, "increase(@node_resyncs_full_total[15m])"))
@@ -203,7 +162,8 @@ pub(super) fn list_replication() -> Vec<Panel> {
                 sum("result", max("redis_node, result", "increase(@node_resyncs_partial_total[15m])")),
             )
             .limit("full_resyncs"),
-    ]
+    ];
+    panels.map(|panel| panel.width(6)).into()
 }
 
 /// Adds the label `host` to series of nodes.
@@ -225,8 +185,7 @@ pub(super) fn list_memory() -> Vec<Panel> {
                     + " / "
                     + &max("host", add_host("@node_memory_system_bytes")),
             )
-            .limit("memory_used_ratio")
-            .width(12),
+            .limit("memory_used_ratio"),
         graph("Fragmentation ratio", RATIO.states(&[("0", "low", "")]))
             .about(
                 "Resident memory divided by allocated memory. *Low*: the node wastes so little that its \
@@ -234,19 +193,11 @@ pub(super) fn list_memory() -> Vec<Panel> {
             )
             .nodes(format!("max_over_time({}{HALF_MINUTES})", max(NODE, FRAGMENTATION)))
             .limit("fragmentation_elevated_ratio")
-            .limit("fragmentation_ratio")
-            .width(12),
-        graph("Evicted and expired keys", RATE)
-            .about("Per second, all nodes. Evictions are normal for a cache; otherwise they lose data.")
-            .series("evicted", sum(ALL, burst_rate(NODE, "@node_keys_evicted_total")))
-            .series("expired", sum(ALL, rate(NODE, "@node_keys_expired_total")))
-            .runbooks(&["eviction_pressure"])
-            .width(12),
+            .limit("fragmentation_ratio"),
         graph("Script memory", BYTES)
             .about("Memory of script engines and cached scripts.")
             .nodes(format!("({}) + {}", script_engines(NODE), peak(NODE, "@node_memory_scripts_bytes")))
-            .limit("lua_memory_bytes")
-            .width(12),
+            .limit("lua_memory_bytes"),
     ]
 }
 
@@ -257,7 +208,7 @@ pub(super) fn list_bus() -> Vec<Panel> {
                 "Sent per second, all nodes. Many messages of the types fail, update and auth mean that \
                  the cluster keeps changing. publish comes from applications and goes to every node.",
             )
-            .series("{{type}}", sum("type", burst_rate("redis_node, type", "@node_bus_messages_sent_total"))),
+            .series("{{type}}", sum("type", rate("redis_node, type", "@node_bus_messages_sent_total"))),
         graph("Failed bus links", COUNT)
             .about(
                 "Bus links of all nodes. *Down*: links that are down. *Closed*: links that were closed \
@@ -266,10 +217,6 @@ pub(super) fn list_bus() -> Vec<Panel> {
             .series("down", sum(ALL, peak(NODE, "@node_bus_links_down")))
             .series("closed", sum(ALL, max(NODE, "increase(@node_bus_links_closed_total[5m])")))
             .runbooks(&["node_suspected", "bus_links_saturated"]),
-        graph("Bus send buffers", BYTES)
-            .about("Fullest send buffer of each node.")
-            .nodes(peak(NODE, "@node_bus_send_buffer_used_max_bytes"))
-            .runbooks(&["bus_links_saturated"]),
     ]
 }
 
@@ -278,8 +225,7 @@ pub(super) fn list_migrations() -> Vec<Panel> {
         graph("Slots in migration", COUNT)
             .about("By mechanism: `setslot` for MIGRATING and IMPORTING, `atomic` for atomic slot migration.")
             .series("{{mechanism}}", peak("mechanism", "@slots_open"))
-            .runbooks(&["migration_stalled", "migration_unsafe"])
-            .width(6),
+            .runbooks(&["migration_stalled", "migration_unsafe"]),
         graph("Age of the oldest migration", SECONDS)
             .about("0 without a migration.")
             .series(
@@ -289,33 +235,25 @@ pub(super) fn list_migrations() -> Vec<Panel> {
                 ) + " or 0 * max(@slots_open)",
             )
             .limit("migration_slow_seconds")
-            .limit("migration_stalled_seconds")
-            .width(6),
+            .limit("migration_stalled_seconds"),
         graph("Keys left to migrate", COUNT)
             .about(
                 "Keys in open slots that are still at the source. If the number does not fall, the \
                  migration is stalled.",
             )
             .series("keys", peak(ALL, "@migration_keys_remaining"))
-            .runbooks(&["migration_stalled"])
-            .width(6),
+            .runbooks(&["migration_stalled"]),
         graph("Redirects", RATE)
             .about(
                 "MOVED and ASK replies per second, by node. Many of them without a change of the topology \
                  come from clients that do not refresh their slot map.",
             )
-            .nodes(sum(NODE, burst_rate("redis_node, error", r#"@node_errors_total{error=~"MOVED|ASK"}"#)))
-            .limit("redirects_per_second")
-            .width(6),
+            .nodes(sum(NODE, rate("redis_node, error", r#"@node_errors_total{error=~"MOVED|ASK"}"#)))
+            .limit("redirects_per_second"),
         graph("Speed of migrations", BYTE_RATE)
             .about("Bytes that migrations move to other nodes, per second.")
-            .series("moved", burst_rate(ALL, "@migration_moved_bytes_total") + IF_SEEN)
+            .series("moved", rate(ALL, "@migration_moved_bytes_total") + IF_SEEN)
             .runbooks(&["migration_stalled"]),
-        graph("Share done", PERCENT)
-            .about("Share of the data in the open slots that has moved, by source and target.")
-            .series("{{source}} to {{target}}", peak("source, target", "@migration_done_ratio"))
-            .runbooks(&["migration_stalled"])
-            .if_empty("No migration known"),
         graph("Time left", SECONDS)
             .about("Until the slots that are open now have moved, at the speed of the last minute.")
             .series("{{source}} to {{target}}", peak("source, target", "@migration_remaining_seconds"))
@@ -328,19 +266,17 @@ const UNKNOWN_CHECKS: &str = "min by (check) (max_over_time(@check_unknown[$__ra
 
 pub(super) fn list_exporter() -> Vec<Panel> {
     vec![
+        tile("Last poll", POLL_AGE)
+            .about("Age of the last poll, and of everything on this page. Above 120 s it counts as a P2.")
+            .query("time() - max(@poll_timestamp_seconds)")
+            .width(8)
+            .height(9),
         graph("Poll duration", SECONDS)
             .about("Duration of the last poll of this cluster, by exporter: at most twice `poll.timeout`.")
             .series("{{instance}}", peak("instance", "@poll_duration_seconds")),
-        graph("Polls per second", RATE)
-            .about(
-                "Finished polls of this cluster, and skipped ones because the previous poll took too \
-                 long. At 0, the data on this page no longer changes.",
-            )
-            .series("{{instance}}", rate("instance", "@exporter_polls_total"))
-            .series("{{instance}} skipped", rate("instance", "@exporter_polls_overrun_total")),
         graph("Failed queries", RATE)
             .about("Failed queries of nodes per second, by error.")
-            .series("{{error}}", burst_rate("error", "@exporter_ask_errors_total"))
+            .series("{{error}}", rate("error", "@exporter_ask_errors_total"))
             .runbooks(&["node_unreachable", "view_incomplete"]),
         graph("Checks with unknown result", COUNT)
             .about("Checks that are neither firing nor clear in any exporter, because replies are missing.")

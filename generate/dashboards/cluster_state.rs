@@ -4,7 +4,8 @@
 //! exporter's P2. So codes and real values are aggregated separately, and `or` chooses among them.
 
 use super::queries::*;
-use super::style::VERDICT_UNKNOWN;
+use super::shared_panels::state_in_row;
+use super::style::{VERDICT_OK, VERDICT_UNKNOWN};
 
 /// The verdict on each cluster now.
 pub(super) fn find_verdict(scope: DashboardScope) -> String {
@@ -15,6 +16,11 @@ pub(super) fn find_verdict(scope: DashboardScope) -> String {
 pub(super) fn find_worst_verdict(scope: DashboardScope) -> String {
     let verdict = choose_verdict(scope, &scope.keep_best_of_half_minute("@verdict"));
     format!("max_over_time({verdict}{HALF_MINUTES})")
+}
+
+/// The query for the row that a table of problems has if the verdict on each cluster is ok.
+pub(super) fn state_if_all_is_well(scope: DashboardScope) -> String {
+    state_in_row("No problem is open.", &format!("{} == {VERDICT_OK}", max(ALL, find_verdict(scope))))
 }
 
 /// The worst of the verdicts of several exporters. It is unknown only if none of them can judge the cluster.

@@ -1,6 +1,6 @@
 //! The dashboard of all clusters.
 
-use super::cluster_state::{FailingCommands, find_verdict, find_worst_verdict};
+use super::cluster_state::{FailingCommands, find_verdict, find_worst_verdict, state_if_all_is_well};
 use super::panel::*;
 use super::queries::*;
 use super::shared_panels::*;
@@ -21,8 +21,8 @@ const LAST_POLL: &str = "time() - max by (redis_cluster) (@poll_timestamp_second
 pub(super) fn list_sections() -> Vec<Section> {
     vec![
         Section::open("", list_first_screen()),
-        Section::open("Slots and nodes", list_slots()),
-        Section::open("Memory, replication and load", list_load()),
+        Section::open("Load", list_load()),
+        Section::open("Slots, nodes and replication", list_slots()),
     ]
 }
 
@@ -84,6 +84,11 @@ fn list_first_screen() -> Vec<Panel> {
     ]
 }
 
+/// The query for the p99 of the wait of a client for the slowest node of each cluster.
+fn find_longest_wait(window: &str) -> String {
+    max(CLUSTER, client_wait(0.99, window, "redis_cluster, redis_node"))
+}
+
 fn build_cluster_table() -> Panel {
     let gossip = max(
         CLUSTER,
@@ -94,7 +99,8 @@ fn build_cluster_table() -> Panel {
     table("Clusters, worst first", 8)
         .about(
             "*Failing*: the share of the requests that fail, or else whether requests are delayed or at \
-             risk. *Uncovered* and *Conflicts* count slots. *Lag*, *Fragmentation*, *Gossip* and *Memory* \
+             risk. *Wait p99*: how long a client has waited for the slowest shard in the last five minutes. \
+             *Uncovered* and *Conflicts* count slots. *Lag*, *Fragmentation*, *Gossip* and *Memory* \
              show the worst node. *Of limit*: the gossip of that node as a share of the rate from which a \
              check fires. *Until full*: the earliest forecast of full memory. \
              *Failovers*: their number in the time range. *Unknown*: the number of checks \
@@ -103,6 +109,7 @@ fn build_cluster_table() -> Panel {
         .column("Verdict", 135, VERDICT, format!("{} or {VERDICT_UNKNOWN} * {KNOWN}", find_verdict(SCOPE)))
         .label("Cluster", 0, CLUSTER_LINK, "redis_cluster")
         .column("Failing", 90, FAILING, format!("{requests}\nor {slots}\nor {harm_or_zero}\nor 2 * {KNOWN}"))
+        .column("Wait p99", 85, SECONDS, find_longest_wait("5m"))
         .column(
             "Uncovered",
             95,
@@ -120,8 +127,7 @@ fn build_cluster_table() -> Panel {
         )
         .column("Conflicts", 85, COUNT.warn_from(1.0, "red"), max(CLUSTER, "@slots_contested"))
         .column("Nodes down", 105, COUNT.warn_from(1.0, "orange"), min(CLUSTER, "@nodes_down"))
-        .column("Partitions", 95, PARTITIONS, max(CLUSTER, "@partitions"))
-        .column("Memory", 80, PERCENT.decimals(0), max(CLUSTER, MEMORY_USAGE))
+        .column("Memory", 90, MEMORY_SHARE, find_fullest_node(CLUSTER))
         .column("Until full", 100, TIME_UNTIL_FULL, find_time_until_full(CLUSTER))
         .column("Failovers", 90, COUNT, count_failovers())
         .column("Unknown", 85, COUNT, sum(CLUSTER, min("redis_cluster, check", "@check_unknown")))
@@ -133,6 +139,7 @@ fn build_cluster_table() -> Panel {
             "replication_lag",
             "fragmentation_high",
             "gossip_rate_high",
+            "memory_exhaustion",
         ])
 }
 
@@ -141,7 +148,7 @@ fn build_problem_table() -> Panel {
         min("redis_cluster, check, severity, position, redis_node, headline", SCOPE.keep_best(PROBLEMS));
     let node =
         "/d/rediscluster-node?var-redis_cluster=${__data.fields.Cluster}&var-redis_node=${__value.raw}";
-    start_problem_table("Findings", 9)
+    start_problem_table("Findings")
         .about(
             "One row for each problem of a cluster (P1, P2, P3), without its consequences. The status \
              page has all findings.",
@@ -151,6 +158,8 @@ fn build_problem_table() -> Panel {
         .label("Node", 170, TEXT.link(node), "redis_node")
         .column("Since", 115, TIME, format!("1000 * bottomk by (redis_cluster, check) (1, {rows})"))
         .label("Runbook", 220, RUNBOOK_LINK, "check")
+        .query(state_if_all_is_well(SCOPE))
+        .height(9)
 }
 
 fn list_slots() -> Vec<Panel> {
@@ -163,23 +172,6 @@ fn list_slots() -> Vec<Panel> {
             .about("Known nodes that did not reply in the last poll, by cluster.")
             .series("{{redis_cluster}}", agreed_peak(CLUSTER, "@nodes_down"))
             .runbooks(&["node_failed", "node_unreachable"]),
-        graph("Failovers", COUNT)
-            .about("Failovers by cluster, planned or not.")
-            .series_as(Look::Bars, "{{redis_cluster}}", count_events(CLUSTER, "@failovers_total"))
-            .runbooks(&["failover_happened"]),
-    ]
-}
-
-fn list_load() -> Vec<Panel> {
-    vec![
-        graph("Memory usage of the fullest node", PERCENT)
-            .about(
-                "Used memory as a share of maxmemory, or of the memory of the host. A cache that evicts \
-                 keys is normally full.",
-            )
-            .series("{{redis_cluster}}", max(CLUSTER, PEAK_MEMORY_USAGE))
-            .limit("memory_used_ratio")
-            .width(6),
         graph("Highest replication lag", BYTES)
             .about("Highest lag of a replica, by cluster. The dashboard of a cluster shows from which lag a check fires.")
             .series(
@@ -192,8 +184,12 @@ fn list_load() -> Vec<Panel> {
                     ),
                 ),
             )
-            .runbooks(&["replication_lag", "replication_lag_critical"])
-            .width(6),
+            .runbooks(&["replication_lag", "replication_lag_critical"]),
+    ]
+}
+
+fn list_load() -> Vec<Panel> {
+    let graphs = [
         graph("Requests per second", RATE)
             .about(
                 "Requests of applications to all nodes of a cluster, without monitoring, logins and \
@@ -202,13 +198,26 @@ fn list_load() -> Vec<Panel> {
             .series(
                 "{{redis_cluster}}",
                 sum(CLUSTER, rate("redis_cluster, redis_node", "@node_requests_total")),
+            ),
+        graph("Client wait of the slowest shard, p99", SECONDS)
+            .about(
+                "How long a client waits for a fast command, measured with PINGs over two minutes or more.",
             )
-            .width(6),
+            .series("{{redis_cluster}}", find_longest_wait("$__rate_interval"))
+            .runbooks(&["node_slow", "node_stalled"])
+            .if_empty("unknown without stall_pings"),
         graph("Busy share of the busiest node", PERCENT)
             .about("Share of the time in which the main thread works. At 100 %, requests wait in line.")
             .series("{{redis_cluster}}", peak(CLUSTER, "@node_busy_ratio"))
             .limit("busy_ratio")
-            .runbooks(&["node_saturated"])
-            .width(6),
-    ]
+            .runbooks(&["node_saturated"]),
+        graph("Memory usage of the fullest node", PERCENT)
+            .about(
+                "Used memory as a share of maxmemory, or of the memory of the host. A cache that evicts \
+                 keys is normally full.",
+            )
+            .series("{{redis_cluster}}", max(CLUSTER, PEAK_MEMORY_USAGE))
+            .limit("memory_used_ratio"),
+    ];
+    graphs.map(|graph| graph.width(6)).into()
 }

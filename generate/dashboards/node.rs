@@ -15,9 +15,9 @@ pub(super) fn list_sections() -> Vec<Section> {
         Section::open("Load", details::list_load()),
         Section::open("Memory and keys", details::list_memory()),
         Section::open("Replication", details::list_replication()),
-        Section::open("Bus", details::list_bus()),
-        Section::open("Persistence", details::list_persistence()),
-        Section::open("Exporter queries", details::list_exporter()),
+        Section::closed("Bus", details::list_bus()),
+        Section::closed("Persistence", details::list_persistence()),
+        Section::closed("Exporter queries", details::list_exporter()),
     ]
 }
 
@@ -52,14 +52,7 @@ fn list_first_screen() -> Vec<Panel> {
             .query("max(@node_suspected_by)")
             .runbooks(&["node_suspected", "node_failed"])
             .width(3),
-        tile("Memory usage", PERCENT.decimals(0))
-            .about(
-                "Used memory as a share of maxmemory, or of the memory of the host. A cache that evicts \
-                 keys is normally full.",
-            )
-            .query(max(ALL, MEMORY_USAGE))
-            .runbooks(&["memory_exhaustion"])
-            .width(3),
+        build_memory_tile("Memory usage").width(3),
         build_time_until_full().width(3),
         tile("Response time", RESPONSE_TIME)
             .about(
@@ -105,17 +98,16 @@ fn list_first_screen() -> Vec<Panel> {
                 .series("in the allocator", peak(ALL, "@node_memory_allocator_fragmentation_bytes"))
                 .series("outside the allocator", peak(ALL, "@node_memory_rss_overhead_bytes")),
         ),
-        finish_gossip(
-            graph("Gossip messages", MESSAGE_RATE).series("sent", sum(ALL, burst_rate("type", GOSSIP))),
-        ),
+        finish_gossip(graph("Gossip messages", MESSAGE_RATE).series("sent", sum(ALL, rate("type", GOSSIP)))),
     ]
 }
 
 fn build_finding_table() -> Panel {
     let findings = SCOPE.keep_best("@node_finding_start_timestamp_seconds");
+    let has_none = format!("max(@node_up and on (instance) @view_rank > 0) == 1 unless on () ({findings})");
     let rows = min("check, severity, position, headline", findings);
 
-    start_problem_table("Findings about this node", 6)
+    start_problem_table("Findings about this node")
         .about(
             "Current problems of this node, highest priority first (P1, P2, P3). Problems of the whole \
              cluster are on the dashboard of the cluster.",
@@ -123,6 +115,7 @@ fn build_finding_table() -> Panel {
         .label("Problem", 0, PROSE, "headline")
         .column("Since", 115, TIME, format!("1000 * bottomk by (check) (1, {rows})"))
         .label("Runbook", 220, RUNBOOK_LINK, "check")
+        .query(state_in_row("No finding is about this node.", &has_none))
         .if_empty("No finding about this node is known. The dashboard of the cluster has all problems.")
 }
 
@@ -153,10 +146,17 @@ fn list_state() -> Vec<Panel> {
             .series("dataset loaded", peak(ALL, "@node_loading") + " == bool 0")
             .series("not flagged by peers", peak(ALL, "@node_suspected_by") + " == bool 0")
             .runbooks(&["node_unreachable", "replica_link_down", "node_suspected"]),
-        start_response_time().series("response", peak(ALL, "@node_response_seconds")).series_as(
-            Look::Dots,
-            "stall",
-            stall_length(ALL),
-        ),
+        graph("Client wait and stalls", SECONDS)
+            .about(
+                "*p50* and *p99*: how long a client waits for a fast command, measured with PINGs over two \
+                 minutes or more. A replica without readers gets no PINGs. *Poll*: time until the reply to \
+                 all commands of a poll, if it is below `poll.timeout`. Dots: mean length of the stalls \
+                 around that time.",
+            )
+            .series("p99", client_wait(0.99, "$__rate_interval", ALL))
+            .series("p50", client_wait(0.5, "$__rate_interval", ALL))
+            .series_as(Look::Thin, "poll", peak(ALL, "@node_response_seconds"))
+            .series_as(Look::Dots, "stall", stall_length(ALL))
+            .runbooks(&["node_slow", "node_stalled"]),
     ]
 }

@@ -7,6 +7,13 @@ use super::style::*;
 const CONNECTION_USAGE: &str = "(max(max_over_time(@node_clients_connected[$__rate_interval])) \
     + (max(@node_connected_replicas) or vector(0)) + (max(@node_cluster_connections) or vector(0))) / max(@node_clients_max > 0)";
 
+/// The CPU time of a process or a thread per second. The names of its two counters have this `ending`.
+fn cpu_rate(ending: &str) -> String {
+    let user = rate(ALL, &format!("@node_cpu_user_{ending}"));
+    let system = rate(ALL, &format!("@node_cpu_system_{ending}"));
+    format!("{user} + {system}")
+}
+
 pub(super) fn list_load() -> Vec<Panel> {
     vec![
         graph("Busy share", PERCENT)
@@ -37,7 +44,7 @@ pub(super) fn list_load() -> Vec<Panel> {
                 "Failed requests and refused logins of applications per second. The errors of the \
                  exporter, redirects and other errors of normal operation are left out.",
             )
-            .series("{{error}}", burst_rate("error", "@node_request_errors_total"))
+            .series("{{error}}", rate("error", "@node_request_errors_total"))
             .runbooks(&["requests_failing"])
             .if_empty("No errors known")
             .width(6),
@@ -65,12 +72,12 @@ pub(super) fn list_load() -> Vec<Panel> {
                 "Per second, by error, also to the exporter. MOVED and ASK are redirects. CLUSTERDOWN, \
                  OOM, MISCONF and NOREPLICAS are refused commands.",
             )
-            .series("{{error}}", burst_rate("error", "@node_errors_total"))
+            .series("{{error}}", rate("error", "@node_errors_total"))
             .runbooks(&["redirect_storm", "commands_refused"]),
         graph("New connections", RATE)
             .about("Accepted and rejected connections per second.")
             .series("accepted", rate(ALL, "@node_connections_received_total"))
-            .series("rejected at maxclients", burst_rate(ALL, "@node_connections_rejected_total"))
+            .series("rejected at maxclients", rate(ALL, "@node_connections_rejected_total"))
             .runbooks(&["clients_near_limit"]),
         graph("Network traffic", BYTE_RATE)
             .about("Bytes per second, clients and replication.")
@@ -80,11 +87,14 @@ pub(super) fn list_load() -> Vec<Panel> {
             .series("sent, replication", rate(ALL, "@node_replication_sent_bytes_total")),
         graph("CPU usage", PERCENT)
             .about("CPU seconds per second. The node is saturated when its main thread is near 100 %.")
-            .series("process", cpu_rate(ALL, "seconds_total"))
-            .series("main thread", cpu_rate(ALL, "main_thread_seconds_total")),
-        graph("Slow log and forks", COUNT)
-            .about("Entries in the slow log, and how long the last fork blocked the server (right axis).")
-            .series("slow log", peak(ALL, "@node_slowlog_length"))
+            .series("process", cpu_rate("seconds_total"))
+            .series("main thread", cpu_rate("main_thread_seconds_total")),
+        graph("Slow commands and forks", COUNT)
+            .about(
+                "Bars: new entries in the slow log. Before Redis 8.8, they need the permission \
+                 +slowlog|get. Line: how long the last fork blocked the server (right axis).",
+            )
+            .series_as(Look::Bars, "slow commands", count_events(ALL, "@node_slow_commands_total"))
             .series_as(Look::Styled(SECONDS), "last fork", peak(ALL, "@node_last_fork_seconds")),
     ]
 }
@@ -92,17 +102,16 @@ pub(super) fn list_load() -> Vec<Panel> {
 pub(super) fn list_memory() -> Vec<Panel> {
     vec![
         graph("Memory", BYTES)
-            .about(
-                "Allocated memory, resident memory and memory of the keys. The red line is maxmemory, if \
-                 it is set.",
-            )
+            .about("Allocated memory and resident memory. The red line is maxmemory, if it is set.")
             .series("used", peak(ALL, "@node_memory_used_bytes"))
             .series("resident", peak(ALL, "@node_memory_rss_bytes"))
-            .series("dataset", peak(ALL, "@node_memory_dataset_bytes"))
             .series_as(Look::Line("red"), "maxmemory", "max(@node_memory_max_bytes) > 0")
             .runbooks(&["memory_exhaustion"]),
         graph("Memory by purpose", BYTES)
-            .about("Used memory apart from the keys.")
+            .about(
+                "Parts of the used memory. The hash tables and the memory of an empty server have no line.",
+            )
+            .series("keys", peak(ALL, "@node_memory_dataset_bytes"))
             .series("clients", peak(ALL, "@node_memory_clients_bytes"))
             .series("buffers of replicas", peak(ALL, "@node_memory_replica_clients_bytes"))
             .series("backlog", peak(ALL, "@node_memory_replication_backlog_bytes"))
@@ -113,7 +122,7 @@ pub(super) fn list_memory() -> Vec<Panel> {
         graph("Fragmentation ratio", RATIO)
             .about(
                 "Resident memory divided by allocated memory. It matters only if much memory is wasted. 3 \
-                 to 5 is normal for small idle servers.",
+                 to 5 is normal for small idle servers. Bars show when active defragmentation runs.",
             )
             .series("resident over allocated", peak(ALL, "@node_memory_fragmentation_ratio"))
             .series(
@@ -124,6 +133,7 @@ pub(super) fn list_memory() -> Vec<Panel> {
                 "allocator reserve (freed by MEMORY PURGE)",
                 peak(ALL, "@node_memory_allocator_rss_ratio"),
             )
+            .series_as(Look::Bars, "defragmentation runs", peak(ALL, "@node_active_defrag_running"))
             .runbooks(&["fragmentation_high"]),
         graph("Keys", COUNT)
             .about(
@@ -135,7 +145,7 @@ pub(super) fn list_memory() -> Vec<Panel> {
             .lowest_first(),
         graph("Evicted and expired keys", RATE)
             .about("Per second. Evictions are normal for a cache; otherwise they lose data.")
-            .series("evicted", burst_rate(ALL, "@node_keys_evicted_total"))
+            .series("evicted", rate(ALL, "@node_keys_evicted_total"))
             .series("expired", rate(ALL, "@node_keys_expired_total"))
             .runbooks(&["eviction_pressure"]),
     ]
@@ -143,24 +153,18 @@ pub(super) fn list_memory() -> Vec<Panel> {
 
 pub(super) fn list_replication() -> Vec<Panel> {
     vec![
-        graph("Replication offset", BYTES)
-            .about("Position of the node in the replication stream. A replica follows its primary.")
-            .series("offset", peak(ALL, "@node_replication_offset_bytes"))
-            .width(6),
         graph("Replication backlog", BYTES)
             .about(
                 "Size of the backlog, and the data in it. A replica that is further behind needs a full \
                  sync.",
             )
             .series("size", peak(ALL, "@node_replication_backlog_bytes"))
-            .series("history", dip(ALL, "@node_replication_backlog_history_bytes"))
-            .width(6),
+            .series("history", dip(ALL, "@node_replication_backlog_history_bytes")),
         graph("Full and partial syncs", COUNT)
             .about("Number within 15 minutes that replicas requested from this node.")
             .series("full", max(ALL, "increase(@node_resyncs_full_total[15m])"))
             .series("partial {{result}}", max("result", "increase(@node_resyncs_partial_total[15m])"))
-            .limit("full_resyncs")
-            .width(6),
+            .limit("full_resyncs"),
     ]
 }
 
@@ -168,11 +172,11 @@ pub(super) fn list_bus() -> Vec<Panel> {
     vec![
         graph("Bus messages sent", MESSAGE_RATE)
             .about("Per second, by type.")
-            .series("{{type}}", burst_rate("type", "@node_bus_messages_sent_total"))
+            .series("{{type}}", rate("type", "@node_bus_messages_sent_total"))
             .runbooks(&["gossip_rate_high"]),
         graph("Bus messages received", MESSAGE_RATE)
             .about("Per second, by type.")
-            .series("{{type}}", burst_rate("type", "@node_bus_messages_received_total")),
+            .series("{{type}}", rate("type", "@node_bus_messages_received_total")),
         graph("Bus links", COUNT)
             .about("Links by direction, links that are down, and the fullest send buffer (right axis).")
             .series("{{direction}}", dip("direction", "@node_bus_links"))
@@ -203,8 +207,7 @@ pub(super) fn list_persistence() -> Vec<Panel> {
         graph("Background saves", COUNT)
             .about("1 while a background process is running.")
             .series("RDB save", peak(ALL, "@node_rdb_save_in_progress"))
-            .series("AOF rewrite", peak(ALL, "@node_aof_rewrite_in_progress"))
-            .series("defragmentation", peak(ALL, "@node_active_defrag_running")),
+            .series("AOF rewrite", peak(ALL, "@node_aof_rewrite_in_progress")),
     ]
 }
 
@@ -221,9 +224,6 @@ pub(super) fn list_exporter() -> Vec<Panel> {
                     + r#" or on () label_replace(vector(2), "probe", "all", "", "")"#,
             )
             .runbooks(&["view_incomplete"]),
-        graph("Command response time", SECONDS)
-            .about("Time until the last reply of the pipeline that contained the command.")
-            .series("{{probe}}", peak("probe", "@node_probe_duration_seconds")),
         graph("Clock difference", SECONDS)
             .about(
                 "Clock of the server minus clock of the exporter. The check compares the nodes with each \

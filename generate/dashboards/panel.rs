@@ -1,6 +1,6 @@
 //! The types and builder methods with which the dashboards define their sections and panels.
 
-use super::queries::WITH_NAME;
+use super::queries::add_names;
 use super::style::{Style, TEXT, find_check_of_limit, find_color};
 
 /// A group of panels below a title. A section with an empty title has no heading row.
@@ -34,6 +34,8 @@ pub(super) enum Look {
     Plain,
     /// A dashed line of this colour, which the legend leaves out.
     Line(&'static str),
+    /// A thin line, for a series that only gives the context of the others.
+    Thin,
     Dots,
     Bars,
     /// The series has a style of its own, such as another unit.
@@ -122,6 +124,10 @@ impl Panel {
         Self { width, ..self }
     }
 
+    pub(super) fn height(self, height: usize) -> Self {
+        Self { height, ..self }
+    }
+
     /// Links to the runbooks of these checks.
     pub(super) fn runbooks(mut self, codes: &[&'static str]) -> Self {
         self.runbooks.extend(codes);
@@ -154,7 +160,7 @@ impl Panel {
 
     /// Adds a query that returns one series for each node. The legend shows the names of the nodes.
     pub(super) fn nodes(self, query: impl AsRef<str>) -> Self {
-        self.series("{{name}}", format!("({}) {WITH_NAME}", query.as_ref()))
+        self.series("{{name}}", add_names(query))
     }
 
     /// Draws the configured limit `key` as a line, from `rediscluster_limit`, and links to the runbook of the check that uses it.

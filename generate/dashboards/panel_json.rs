@@ -4,7 +4,7 @@ use itertools::Itertools;
 use serde_json::{Value, json};
 
 use super::panel::{Column, ColumnSource, Look, Panel, PanelKind, Query};
-use super::queries::{DashboardScope, HALF_MINUTES};
+use super::queries::{DashboardScope, HALF_MINUTES, needs_long_window};
 use super::style::to_number;
 
 pub(super) fn refer_to_data_source() -> Value {
@@ -81,7 +81,8 @@ fn build_target(index: usize, query: &Query, kind: PanelKind, scope: DashboardSc
         target["legendFormat"] = query.legend.as_str().into();
     }
     if !is_instant {
-        target["interval"] = "$min_step".into();
+        // Grafana makes the window four times as long as this step.
+        target["interval"] = if needs_long_window(&query.text) { "30s" } else { "$min_step" }.into();
     }
     target
 }
@@ -103,6 +104,7 @@ fn override_series(panel: &Panel) -> Vec<Value> {
                 "custom.hideFrom": { "legend": true, "tooltip": false, "viz": false },
                 "custom.showPoints": "never",
             }),
+            Look::Thin => json!({ "custom.lineWidth": 1, "custom.showPoints": "never" }),
             Look::Dots => json!({ "custom.drawStyle": "points", "custom.pointSize": 6 }),
             Look::Bars => {
                 json!({ "custom.drawStyle": "bars", "custom.fillOpacity": 60, "custom.showPoints": "never" })
@@ -131,7 +133,7 @@ fn build_tile(panel: &Panel) -> Value {
         "type": "stat",
         "fieldConfig": { "defaults": defaults, "overrides": override_series(panel) },
         "options": {
-            "colorMode": if panel.style.is_judged() { "background" } else { "value" },
+            "colorMode": if panel.style.is_always_judged() { "background" } else { "value" },
             "graphMode": "none",
             "justifyMode": "center",
             "orientation": "vertical",
@@ -186,7 +188,7 @@ fn build_table(panel: &Panel) -> Value {
     let name_values =
         |index| if has_several { format!("Value #{}", name_query(index)) } else { "Value".to_owned() };
 
-    let mut organized = json!({ "excludeByName": { "Time": true, "position": true } });
+    let mut organized = json!({ "excludeByName": { "Time": true, "position": true, "redis_shard": true } });
     for index in 0..panel.queries.len() {
         organized["excludeByName"][name_values(index)] = true.into();
     }
@@ -232,9 +234,6 @@ fn override_column(Column { title, width, style, source }: &Column) -> Value {
     if style.is_judged() || !style.limits.is_empty() {
         options["custom.cellOptions"] = json!({ "type": "color-background", "mode": "basic" });
     } else if style.is_prose {
-        // Wrapping is set in two places, because Grafana 12 has moved the option.
-        options["custom.cellOptions"] = json!({ "type": "auto", "wrapText": true });
-        options["custom.wrapText"] = true.into();
         options["custom.inspect"] = true.into();
     } else if matches!(source, ColumnSource::Label(_)) {
         options["custom.filterable"] = true.into();

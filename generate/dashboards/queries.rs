@@ -92,9 +92,6 @@ pub(super) const ALL: &str = "";
 pub(super) const NODE: &str = "redis_node";
 pub(super) const CLUSTER: &str = "redis_cluster";
 
-/// Adds the label `name` to series of nodes.
-pub(super) const WITH_NAME: &str = "* on (redis_node) group_left (name) topk by (redis_node) (1, last_over_time(@node_name_info[$__rate_interval]))";
-
 /// Keeps the series of primaries with slots.
 pub(super) const OF_PRIMARIES: &str = " and on (redis_node) @node_slots_owned > 0";
 
@@ -129,6 +126,12 @@ pub(super) fn min(by: &str, series: impl AsRef<str>) -> String {
     aggregate("min", by, series.as_ref())
 }
 
+/// Adds the label `name` to series of nodes.
+pub(super) fn add_names(series: impl AsRef<str>) -> String {
+    let names = "topk by (redis_node) (1, last_over_time(@node_name_info[$__rate_interval]))";
+    format!("({}) * on (redis_node) group_left (name) {names}", series.as_ref())
+}
+
 /// The highest value since the previous point.
 pub(super) fn peak(by: &str, gauge: &str) -> String {
     max(by, format!("max_over_time({gauge}[$__rate_interval])"))
@@ -161,37 +164,38 @@ fn read_half_minute(extreme: &str, gauge: &str) -> String {
     format!("{extreme}_over_time({gauge}[30s]) or {gauge}")
 }
 
-/// The rate of a counter in the last whole minute, for values without short bursts. It uses a subquery, which has two points whatever
-/// the scrape interval is, and none once a node is gone.
-pub(super) fn rate(by: &str, counter: &str) -> String {
-    max(by, read_last_minute(counter))
-}
-
-fn read_last_minute(counter: &str) -> String {
-    format!("irate({counter}[2m:1m])")
-}
-
-/// The CPU time of a process or a thread per second. The names of its two counters have this `ending`.
-pub(super) fn cpu_rate(by: &str, ending: &str) -> String {
-    let user = read_last_minute(&format!("@node_cpu_user_{ending}"));
-    let system = read_last_minute(&format!("@node_cpu_system_{ending}"));
-    max(by, format!("{user} + {system}"))
-}
-
 /// The rate since the previous point, so that no burst falls between two points.
-pub(super) fn burst_rate(by: &str, counter: &str) -> String {
-    rate_within("$__rate_interval", by, counter)
+pub(super) fn rate(by: &str, counter: &str) -> String {
+    max(by, read_rate("$__rate_interval", counter))
 }
 
 /// The rate of the last 60 seconds, for a tile or a table.
 pub(super) fn present_rate(by: &str, counter: &str) -> String {
-    rate_within("1m", by, counter)
+    max(by, read_rate("1m", counter))
 }
 
 /// The rate of a counter in a `window`. With slow scrapes, the window has only one sample, and the last two samples give the rate
 /// instead. The series must still exist for that: otherwise a dead node would get its last rate back.
-fn rate_within(window: &str, by: &str, counter: &str) -> String {
-    max(by, format!("rate({counter}[{window}]) or irate({counter}[3m]) and {counter}"))
+fn read_rate(window: &str, counter: &str) -> String {
+    format!("rate({counter}[{window}]) or irate({counter}[3m]) and {counter}")
+}
+
+/// The rate of a counter since the previous point, and in at least two minutes, for a ratio or a quantile. It reads each series once,
+/// whereas [`rate`] reads it three times.
+pub(super) fn read_slow_rate(counter: &str) -> String {
+    format!("rate({counter}[$__rate_interval])")
+}
+
+/// Whether a query has a rate as that of [`read_slow_rate`], which has no other result if its window is too short for the scrapes.
+pub(super) fn needs_long_window(query: &str) -> bool {
+    query.contains("rate(") && !query.contains("irate(")
+}
+
+/// The rate of a counter that grows in steps, once per `poll.slow_interval`. A window of `rate` has one step more or less, depending on
+/// the scrapes. Two samples that are a minute apart always have two steps between them.
+pub(super) fn stepped_rate(by: &str, counter: &str) -> String {
+    let of_last_minute = max(by, format!("({counter} - {counter} offset 1m) / 60 >= 0"));
+    format!("avg_over_time({of_last_minute}{HALF_MINUTES})")
 }
 
 /// The increase of an event counter since the previous point. The exporters are merged before the subtraction, so an event is drawn
@@ -205,7 +209,13 @@ pub(super) fn count_events(by: &str, counter: &str) -> String {
 pub(super) fn stall_length(by: &str) -> String {
     let seconds =
         "rate(@node_stalled_seconds_total[$__rate_interval]) or irate(@node_stalled_seconds_total[3m])";
-    format!("{} / ({} > 0)", max(by, seconds), burst_rate(by, "@node_stalls_total"))
+    format!("{} / ({} > 0)", max(by, seconds), rate(by, "@node_stalls_total"))
+}
+
+/// A quantile of the wait for a PING in a `window`. Each exporter has a quantile of its own. The lowest one counts, because a slow network
+/// path of one exporter is no fault of the node.
+pub(super) fn client_wait(quantile: f64, window: &str, by: &str) -> String {
+    min(by, format!("histogram_quantile({quantile}, rate(@node_ping_seconds_bucket[{window}]))")) + " >= 0"
 }
 
 /// The memory of the script engines. Older servers report only that of Lua.

@@ -1,18 +1,44 @@
 //! The panels that several dashboards have. Each dashboard adds its own queries.
 
 use super::panel::*;
-use super::queries::{ALL, max, min};
+use super::queries::{ALL, MEMORY_USAGE, max, min};
 use super::style::*;
+use rce_cluster::model::check_limits::Limits;
 
 /// The query for the firing checks that no other check explains. It leaves out consequences, whose label `position` contains a dot.
 pub(super) const PROBLEMS: &str = r#"@problem_start_timestamp_seconds{position!~".*[.].*"}"#;
 
-/// A table of problems, with its first column.
-pub(super) fn start_problem_table(title: &'static str, height: usize) -> Panel {
-    table(title, height)
+/// A table of problems, with its first column. It has room for four rows.
+pub(super) fn start_problem_table(title: &'static str) -> Panel {
+    table(title, 6)
         .label("Severity", 95, PRIORITY, "severity")
         .sort_by(&["Severity"])
         .if_empty("No exporter reports a problem. If the tiles above are unknown, problems can go unnoticed.")
+}
+
+/// The query for a row that has only this `text`, while the `condition` has a result.
+pub(super) fn state_in_row(text: &str, condition: &str) -> String {
+    format!(r#"label_replace({condition}, "headline", "{text}", "", "")"#)
+}
+
+/// The query for the fullest node, for the style `MEMORY_SHARE`. A full node that evicts keys is normal, so it gets a code without a colour,
+/// and does not hide a full node that refuses writes.
+pub(super) fn find_fullest_node(by: &str) -> String {
+    let limit = Limits::default().memory_used_ratio;
+    let evicting = "@node_memory_evicting * @node_memory_max_bytes > 0";
+    let refusing = max(by, format!("{MEMORY_USAGE} >= {limit} unless {evicting}"));
+    let fullest = max(by, MEMORY_USAGE);
+    format!("{refusing}\nor {fullest} < {limit}\nor -1 * ({fullest} > bool 0)")
+}
+
+pub(super) fn build_memory_tile(title: &'static str) -> Panel {
+    tile(title, MEMORY_SHARE)
+        .about(
+            "Used memory as a share of maxmemory, or of the memory of the host. *Full, evicts*: the node \
+             makes room by evicting keys, which is normal for a cache.",
+        )
+        .query(find_fullest_node(ALL))
+        .runbooks(&["memory_exhaustion"])
 }
 
 /// The query for the earliest forecast of full memory, for the style `TIME_UNTIL_FULL`. It has no result if no node reports its memory.
@@ -63,14 +89,4 @@ pub(super) fn finish_fragmentation(panel: Panel) -> Panel {
         .series_as(Look::Line("yellow"), "limit", "min(@node_memory_fragmentation_limit_bytes)")
         .runbooks(&["fragmentation_high", "fragmentation_elevated"])
         .width(6)
-}
-
-pub(super) fn start_response_time() -> Panel {
-    graph("Response time and stalls", SECONDS)
-        .about(
-            "Lines: time until the reply to the commands of a poll. A single command of a client is \
-             faster. Dots: mean length of the stalls around that time, also between polls. A reply \
-             that takes longer than `poll.timeout` has no line.",
-        )
-        .runbooks(&["node_slow"])
 }

@@ -10,7 +10,7 @@ use rce_diagnosis::checks::{CHECKS, Check};
 pub(super) type State = (&'static str, &'static str, &'static str);
 
 /// The values of `rediscluster_verdict`, as they are written in queries and value mappings.
-const VERDICT_OK: &str = "0";
+pub(super) const VERDICT_OK: &str = "0";
 pub(super) const VERDICT_P3: &str = "1";
 pub(super) const VERDICT_P2: &str = "2";
 pub(super) const VERDICT_UNKNOWN: &str = "3";
@@ -38,7 +38,7 @@ pub(super) struct Style {
     pub(super) limits: &'static [&'static str],
     states: &'static [State],
     link: &'static str,
-    /// Whether the value is a long text, which a table must wrap.
+    /// Whether the value is a long text, which a table can cut off and then shows on request.
     pub(super) is_prose: bool,
 }
 
@@ -68,8 +68,9 @@ pub(super) const FAILING: Style = PERCENT.warn_from(0.0, "red").states(&[
 /// The style for the time until a limit is reached. The value -1 is the code for no forecast.
 pub(super) const TIME_UNTIL_FULL: Style =
     SECONDS.decimals(1).states(&[("-1", "no forecast", ""), ("0", "full", "red")]);
-/// The style for the number of groups of nodes that reach each other.
-pub(super) const PARTITIONS: Style = COUNT.warn_from(2.0, "orange").states(&[("1", "none seen", "")]);
+/// The style for used memory as a share of its limit. The value -1 is the code for a full node that evicts keys.
+pub(super) const MEMORY_SHARE: Style =
+    PERCENT.decimals(0).limits(&["memory_used_ratio"]).states(&[("-1", "full, evicts", "")]);
 pub(super) const LAG: Style = BYTES.limits(&["replication_lag_bytes"]);
 pub(super) const RESPONSE_TIME: Style = SECONDS.limits(&["node_response_seconds"]);
 pub(super) const YES_OR_NO: Style =
@@ -129,6 +130,11 @@ impl Style {
     /// Whether the colours of the style tell good from bad, whatever limits are configured.
     pub(super) fn is_judged(&self) -> bool {
         self.threshold.is_some() || self.states.iter().any(|(.., color)| !color.is_empty())
+    }
+
+    /// Whether each value has such a colour. Only then may it fill a tile, because a value without one would fill it with the colour of text.
+    pub(super) fn is_always_judged(&self) -> bool {
+        self.is_judged() && self.states.iter().all(|(.., color)| !color.is_empty())
     }
 
     /// Converts the style to Grafana's field options. In a table cell (`is_cell`), a value below the threshold has no colour, so that

@@ -8,6 +8,7 @@ pub(crate) mod file;
 mod first_screen;
 mod grafana;
 pub(crate) mod lint;
+mod load;
 pub(crate) mod meaning;
 mod present;
 mod promql;

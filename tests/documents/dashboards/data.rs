@@ -20,7 +20,7 @@ use common::streams::fill_stream;
 /// Parts of the locations of queries that can return nothing while the cluster is healthy.
 const NEED_FAULT: [&str; 12] = [
     "stalls B",
-    "Share done",
+    "stalls D",
     "Time left",
     "Findings",
     "What is wrong",
@@ -33,8 +33,12 @@ const NEED_FAULT: [&str; 12] = [
     "annotation",
 ];
 
-/// Queries that need a fault which this test does not cause. Other tests have their results.
-const NEED_OTHER_FAULT: [&str; 5] = [
+/// Queries that need a state which this test does not cause, or a newer server. Other tests have their results.
+const NEED_OTHER_STATE: [&str; 9] = [
+    "cluster: What is wrong, and what to do first C",
+    "fleet: Findings B",
+    "node: Findings about this node B",
+    "cluster: Commands by client A",
     "cluster: What is wrong, and what to do first Until",
     "cluster: Replication links B",
     "cluster: Commands failing B",
@@ -67,9 +71,9 @@ fn build_split_jobs(targets: &[&str]) -> Vec<Value> {
 fn with_variables(expr: &str, job: &str, node: &str) -> String {
     // This Prometheus has no samples from a minute ago, and the test does not wait for half a minute.
     expr.replace("offset $__interval", "offset 5s")
+        .replace("offset 1m", "offset 5s")
         .replace(":30s]", ":1s]")
         .replace("irate(", "rate(")
-        .replace("[2m:1m]", "[2m:1s]")
         .replace("[30d:1m]", "[5m:1s]")
         .replace("$__rate_interval", "5m")
         .replace("$__interval", "1m")
@@ -138,7 +142,8 @@ fn every_query_returns_series_from_a_real_cluster() {
     let pair = [0, 1].map(|seed| {
         let seed = cluster.primary(seed);
         Exporter::with_file(&format!(
-            "clusters: [{{name: {CLUSTER}, seeds: ['{seed}'], command_stats: true, latency_stats: true, watched_keys: [queue], watched_schedules: [delayed]}}]\n"
+            "poll: {{slow_interval: 5s}}\n\
+             clusters: [{{name: {CLUSTER}, seeds: ['{seed}'], client_stats: true, key_prefixes: true, watched_keys: [queue], watched_schedules: [delayed]}}]\n"
         ))
     });
     for exporter in &pair {
@@ -153,7 +158,7 @@ fn every_query_returns_series_from_a_real_cluster() {
     assert!(prometheus.is_one("absent(up{job='split-other'} and on (job, instance) rediscluster_up)"));
 
     let mut queries: Vec<_> = all_dashboards().iter().flat_map(super::file::Dashboard::queries).collect();
-    queries.retain(|(at, _)| !NEED_OTHER_FAULT.contains(&&**at));
+    queries.retain(|(at, _)| !NEED_OTHER_STATE.contains(&&**at));
     let in_trouble = |at: &str| NEED_FAULT.iter().any(|word| at.contains(word));
     let healthy_queries: Vec<_> = queries.iter().filter(|(at, _)| !in_trouble(at)).cloned().collect();
     assert!(healthy_queries.len() > 150, "only {} queries", healthy_queries.len());

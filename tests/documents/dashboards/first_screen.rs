@@ -1,5 +1,6 @@
 //! What the top of a dashboard shows in an incident. promtool evaluates its queries on given series.
 
+use rce_output::metrics::all_metrics;
 use serde_json::{Value, json};
 
 use super::evaluate::{assert_sums, assert_values, find_query, series};
@@ -8,7 +9,7 @@ use super::file::{Dashboard, Panel, all_dashboards, list, text};
 const PROBLEMS: &str = "cluster: What is wrong, and what to do first Since";
 const ENDED_PROBLEMS: &str = "cluster: What is wrong, and what to do first Until";
 
-fn find_panel(location: &str) -> Panel<'static> {
+pub(super) fn find_panel(location: &str) -> Panel<'static> {
     let mut panels = all_dashboards().iter().flat_map(Dashboard::data_panels);
     panels.find(|panel| panel.location() == location).expect(location)
 }
@@ -18,9 +19,9 @@ fn assert_rows(location: &str, input: &[Value], rows: &[(&str, f64)]) {
     assert_sums(&find_query(location), "", input, "0m", rows);
 }
 
-/// Below Grafana's own bars, a window of 900 pixels has room for 20 rows of the grid.
+/// Below Grafana's own bars, a window of 1080 pixels has room for 24 rows of the grid.
 #[test]
-fn first_screen_has_verdict_problems_and_four_signals() {
+fn first_screen_has_verdict_problems_signals_and_load() {
     let cluster = all_dashboards().iter().find(|dashboard| dashboard.name == "cluster").unwrap();
     let open = list(&cluster.json["panels"]);
 
@@ -31,9 +32,13 @@ fn first_screen_has_verdict_problems_and_four_signals() {
         "Replication lag in bytes",
         "Fragmentation in bytes",
         "Gossip messages by node",
+        "Requests by command",
+        "Client wait by shard",
+        "Duration by command, p99",
+        "Memory by shard",
     ] {
         let place = &open.iter().find(|panel| panel["title"] == title).expect(title)["gridPos"];
-        assert!(place["y"].as_u64().unwrap() + place["h"].as_u64().unwrap() <= 20, "{title}");
+        assert!(place["y"].as_u64().unwrap() + place["h"].as_u64().unwrap() <= 24, "{title}");
     }
 
     assert!(open.iter().any(|panel| panel["title"] == "Nodes"));
@@ -111,7 +116,7 @@ fn consequence_has_no_row_although_it_came_first() {
         problem("check='slots_uncovered',position='01'", "_x4 60x36 stale"),
     ];
 
-    for at in [PROBLEMS, "fleet: Findings A"] {
+    for at in [PROBLEMS, "fleet: Findings Since"] {
         assert_sums(&find_query(at), "check", &input, "5m", &[("slots_uncovered", 60_000.0)]);
     }
     assert_values(&input, "5m", &[(ENDED_PROBLEMS, None)]);
@@ -154,12 +159,6 @@ fn time_until_full_is_the_earliest_forecast_of_memory() {
 }
 
 #[test]
-fn one_group_of_nodes_is_no_partition() {
-    let states = &find_panel("cluster: Network partitions").options("mappings")[0][0]["options"];
-    assert_eq!(states["1"]["text"], "none seen");
-}
-
-#[test]
 fn spare_votes_are_green_only_if_there_are_any() {
     let thresholds = find_panel("cluster: Spare votes").options("thresholds")[0];
     assert_eq!(thresholds["steps"][1], json!({ "color": "green", "value": 1 }));
@@ -192,9 +191,43 @@ fn only_p1_shades_the_graphs() {
 
 #[test]
 fn no_open_panel_needs_a_setting() {
+    let optional = all_metrics().filter(|metric| metric.help.contains("only with"));
+    let optional = Vec::from_iter(optional.map(|metric| metric.full_name() + "{"));
+    assert!(optional.contains(&"rediscluster_client_connections{".to_owned()), "{optional:?}");
+
     for panel in all_dashboards().iter().flat_map(|dashboard| list(&dashboard.json["panels"])) {
+        let queries = panel["targets"].to_string();
+        assert!(!optional.iter().any(|name| queries.contains(name)), "{}", panel["title"]);
         assert!(!text(&panel["fieldConfig"]["defaults"]["noValue"]).contains("needs"), "{}", panel["title"]);
     }
+}
+
+/// A row of the grid has 38 pixels, with a gap of 8 below the panel. The title of a table takes 40 pixels, and its header and each of its
+/// lines take 36.
+#[test]
+fn four_problems_fit_into_their_table() {
+    let panel = find_panel("cluster: What is wrong, and what to do first");
+    let pixels = 38 * panel.json["gridPos"]["h"].as_u64().unwrap() - 8;
+
+    assert!(pixels >= 40 + 5 * 36, "{pixels}");
+    assert!(!panel.json.to_string().contains("wrapText"));
+}
+
+#[test]
+fn table_states_that_no_problem_is_open_only_if_that_is_known() {
+    let rows = ["cluster: What is wrong, and what to do first C", "fleet: Findings B"];
+    for (verdict, has_row) in [(0, true), (1, false), (3, false), (4, false)] {
+        let input = [series("view_rank", "", 6), series("verdict", "", verdict)];
+        assert_values(&input, "0m", &rows.map(|at| (at, has_row.then_some(0.0))));
+    }
+
+    let of_node = "node: Findings about this node B";
+    let node = |is_up| vec![series("view_rank", "", 6), series("node_up", "redis_node='n'", is_up)];
+    let finding = series("node_finding_start_timestamp_seconds", "redis_node='n'", 1);
+
+    assert_rows(of_node, &node(1), &[("", 1.0)]);
+    assert_rows(of_node, &node(0), &[]);
+    assert_rows(of_node, &[node(1), vec![finding]].concat(), &[]);
 }
 
 #[test]

@@ -57,8 +57,8 @@ fn legends_have_values_and_the_worst_series_first() {
         assert_eq!(legend["sortBy"], title, "{at}");
         assert_eq!(list(&legend["calcs"]), ["last", &title.to_lowercase()], "{at}");
 
-        // `VizLayout.tsx` gives a legend 35 % of the height. That is three series here.
-        assert!(panel.json["gridPos"]["h"].as_u64().is_some_and(|height| height >= 9), "{at}");
+        // `VizLayout.tsx` gives a legend 35 % of the height. That is two series in the lowest graphs.
+        assert!(panel.json["gridPos"]["h"].as_u64().is_some_and(|height| height >= 7), "{at}");
     }
 }
 

@@ -6,16 +6,17 @@ use itertools::Itertools;
 use serde_json::{Value, json};
 
 use super::evaluate::{run_cases, series};
-use super::file::{Dashboard, all_dashboards, text};
+use super::file::{Dashboard, all_dashboards};
 use super::promql::Query;
+use super::two_rates::has_fixed_step;
 
 const SCRAPE_SECONDS: [u32; 4] = [5, 15, 30, 60];
 
-/// The queries with a rate of a node, with the default intervals of Grafana.
+/// The queries with the rate of a counter of a node, with the default intervals of Grafana. Those with a fixed step have longer windows.
 fn list_rates() -> Vec<(String, String)> {
     let mut rates = Vec::new();
     for (at, query) in all_dashboards().iter().flat_map(Dashboard::queries) {
-        if query.contains("rate(rediscluster_node_") {
+        if query.contains("rate(rediscluster_node_") && !has_fixed_step(&query) && query.contains("_total{") {
             let query = query
                 .replace("$job", "j")
                 .replace("$redis_cluster", "c")
@@ -87,10 +88,17 @@ fn requests_have_their_usual_rate_a_minute_after_a_burst() {
 }
 
 #[test]
-fn tiles_and_tables_do_not_wait_for_a_whole_minute() {
-    for panel in all_dashboards().iter().flat_map(Dashboard::data_panels) {
-        for target in panel.targets().iter().filter(|target| target["instant"] == true) {
-            assert!(!text(&target["expr"]).contains("[2m:1m]"), "{}", panel.location());
+fn every_rate_rises_with_the_first_scrape_of_a_burst() {
+    // The burst begins just after a whole minute.
+    let input = build_input("5x20 1000+1000x20");
+
+    let mut cases = Vec::new();
+    for (at, query) in list_rates() {
+        // promtool 2 loads samples only up to the last whole minute of any case.
+        for (seconds, has_risen) in [(314, false), (315, true), (360, true)] {
+            cases.push(expect_result(&at, &format!("({query}) > 0"), seconds, has_risen));
         }
     }
+
+    run_cases("15s", &input, &cases);
 }

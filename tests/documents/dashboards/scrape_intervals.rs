@@ -7,6 +7,7 @@ use itertools::Itertools;
 use serde_json::{Value, json};
 
 use super::evaluate::{assert_sums, run_cases, series};
+use super::two_rates::has_fixed_step;
 use common::exporter::CLUSTER;
 use common::tools::files;
 
@@ -69,8 +70,9 @@ fn build_input(scrapes: &[String], per_minute: usize) -> Vec<Value> {
 
 /// Replaces the variables as Grafana does for a data source with its defaults, even if it ignores `$min_step`.
 fn fill_in(query: &str, node: &str) -> String {
+    let window = if has_fixed_step(query) { "2m" } else { "1m" };
     query
-        .replace("$__rate_interval", "1m")
+        .replace("$__rate_interval", window)
         .replace("$__interval", "15s")
         .replace("$__range", "1h")
         .replace("$job", ".+")
@@ -84,10 +86,9 @@ pub(super) fn assert_all_have_data(scrapes: &[String], queries: &[(String, Strin
     for (at, query) in queries {
         // Annotations have a step of their own.
         let query = &query.replace("[$__interval]", "[1m]");
-        // A ratio of the last minute has no value without requests, and the last two recorded scrapes can have the same counters.
-        let needs_requests = query.contains("[2m:1m]") && (query.contains(" / ") || query.contains("> 0"));
-        let is_brief =
-            needs_requests || is_about_events(query) || at.contains("stalls B") || at.contains("Time left");
+        // A ratio or a quantile has no value without requests, and the last two recorded scrapes can have the same counters.
+        let needs_events = query.contains(") >= 0") || query.contains("node_stalls_total");
+        let is_brief = needs_events || is_about_events(query) || at.contains("Time left");
         let query = if is_brief { &format!("max_over_time(({query})[5m:15s])") } else { query };
 
         let of_any_node =
@@ -98,7 +99,8 @@ pub(super) fn assert_all_have_data(scrapes: &[String], queries: &[(String, Strin
     for query in list_documented_queries() {
         // The pair and the single exporter give the same sum.
         let all = query.replace("topk(5,", "topk(100,");
-        conditions.push(format!("group(stddev(sum by (redis_cluster) ({all})) < 0.001)"));
+        // The quantile of a histogram that has not grown is NaN.
+        conditions.push(format!("group(stddev(sum by (redis_cluster) (({all}) > -Inf)) < 0.001)"));
     }
 
     let mut cases = Vec::new();

@@ -17,8 +17,8 @@ const UNCOVERED: [&str; 3] =
     ["cluster: Uncovered slots A", "fleet: Clusters, worst first Uncovered", "fleet: Uncovered slots A"];
 const FINDINGS: [&str; 3] = [
     "cluster: What is wrong, and what to do first Since",
-    "fleet: Findings A",
-    "node: Findings about this node A",
+    "fleet: Findings Since",
+    "node: Findings about this node Since",
 ];
 
 /// An hour of an exporter that reaches so many of six nodes. If it misses any, it misses `n`, and has a P1.

@@ -6,15 +6,19 @@ use super::file::{Dashboard, Panel, all_dashboards, text};
 use common::real_servers::available;
 use common::tools::run;
 
+/// Whether a query has the min step 30 s with any scrapes. These are the quantiles, and the hit rate of the cluster.
+pub(super) fn has_fixed_step(query: &str) -> bool {
+    query.contains("histogram_quantile(") || query.starts_with("1 / (1 + sum(")
+}
+
 /// Grafana makes `$__rate_interval` at least four times as long as the min step of the query.
 #[test]
 fn every_window_follows_the_min_step() {
     for target in all_dashboards().iter().flat_map(Dashboard::data_panels).flat_map(Panel::targets) {
         let expr = text(&target["expr"]);
-        assert!(
-            !expr.contains("$__rate_interval") || target["interval"] == "$min_step",
-            "no min step: {expr}"
-        );
+        if expr.contains("$__rate_interval") {
+            assert_eq!(target["interval"], if has_fixed_step(expr) { "30s" } else { "$min_step" }, "{expr}");
+        }
     }
 }
 
