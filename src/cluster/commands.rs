@@ -21,6 +21,16 @@ use row::{DEFAULTS, define_commands};
 pub const CONFIG_GET_WARNING: &str =
     "+config|get also lets the user read the servers' passwords (requirepass, masterauth)";
 
+/// The ACL rules that samples of keys need. `MEMORY USAGE` needs the permission to read all keys, and with `has_read_patterns` no more than that.
+/// It is the last rule.
+pub fn list_key_sample_rules(has_read_patterns: bool) -> Vec<&'static str> {
+    let opt_ins = OptIns { key_prefixes: true, ..OptIns::default() };
+    let commands =
+        COMMANDS.iter().filter(|row| row.enabled_by.is_some_and(|is_enabled| is_enabled(&opt_ins)));
+    let all_keys = if has_read_patterns { "%R~*" } else { "~*" };
+    commands.map(|row| row.acl_rule).chain([all_keys]).collect()
+}
+
 const TO_COUNT_KEYS: &str = "for open slots, and to count all keys of a primary";
 const WITHOUT_KEY_SAMPLES: &str = "the metrics of key prefixes are missing";
 

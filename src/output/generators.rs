@@ -16,8 +16,7 @@ pub use dashboard_links::{DASHBOARD_PATH, add_dashboard_links};
 pub use notification_templates::{list_templates, notification_templates};
 pub use receivers::{EMAIL, INTEGRATIONS, Integration, OPSGENIE, ReceiverChoice, Receivers};
 
-use rce_cluster::commands::{COMMANDS, CommandId};
-use rce_cluster::model::key_sample;
+use rce_cluster::commands::{COMMANDS, CommandId, list_key_sample_rules};
 use rce_cluster::model::shell_quote::quote_for_shell;
 use rce_cluster::model::watched_keys::permissions::ACL_SUPPORT;
 use rce_diagnosis::checks::Check;
@@ -97,7 +96,7 @@ pub fn list_key_acl_lines(
 /// The ACL SETUSER commands that add the permissions for `key_prefixes`, each with the server versions that it is for.
 pub fn list_sample_acl_lines(user: &str) -> [(&'static str, String); 2] {
     [("Redis 6.2", false), ("Redis 7.0 and later, Valkey", true)].map(|(servers, has_read_patterns)| {
-        let rules = key_sample::list_acl_rules(has_read_patterns);
+        let rules = list_key_sample_rules(has_read_patterns);
         (servers, format!("ACL SETUSER {} {}", quote_for_shell(user), rules.join(" ")))
     })
 }

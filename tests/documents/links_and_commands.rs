@@ -143,8 +143,14 @@ fn files_of_the_repository_exist() {
 fn metrics_exist() {
     // The tables with types in this document are generated.
     let reference = fs::read_to_string(absolute("docs/reference/metrics.md")).unwrap();
-    let rows = reference.lines().filter(|line| line.contains("| gauge |") || line.contains("| counter |"));
-    let names: BTreeSet<&str> = rows.filter_map(|line| line.split('`').nth(1)).collect();
+    let list_names = |kind: &'static str| {
+        reference.lines().filter(move |line| line.contains(kind)).filter_map(|line| line.split('`').nth(1))
+    };
+    let mut names =
+        BTreeSet::from_iter(list_names("| gauge |").chain(list_names("| counter |")).map(str::to_owned));
+    for histogram in list_names("| histogram |") {
+        names.extend(["", "_bucket", "_count", "_sum"].map(|suffix| format!("{histogram}{suffix}")));
+    }
     let exists = |word: &str| match word.strip_suffix('_') {
         Some(_) => names.iter().any(|name| name.starts_with(word)),
         None => names.contains(word),

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use super::control_characters::is_misleading;
 use super::replying_node::Node;
 use super::replying_node::buffer_kinds::BufferKind;
-use crate::commands::{COMMANDS, OptIns};
 
 /// A sample ends with the first `SCAN` that returns fewer keys than this. So the calls of `MEMORY USAGE` show how many calls of `SCAN` came
 /// from exporters.
@@ -91,16 +90,6 @@ pub fn spread_over_slots(keys_by_slot: &[(u16, u64)], size: u64, random: f64) ->
         }
     }
     chosen
-}
-
-/// The ACL rules that the samples need. `MEMORY USAGE` needs the permission to read all keys, and with `has_read_patterns` no more than that.
-/// It is the last rule.
-pub fn list_acl_rules(has_read_patterns: bool) -> Vec<&'static str> {
-    let opt_ins = OptIns { key_prefixes: true, ..OptIns::default() };
-    let commands =
-        COMMANDS.iter().filter(|row| row.enabled_by.is_some_and(|is_enabled| is_enabled(&opt_ins)));
-    let all_keys = if has_read_patterns { "%R~*" } else { "~*" };
-    commands.map(|row| row.acl_rule).chain([all_keys]).collect()
 }
 
 #[cfg(test)]

@@ -195,6 +195,8 @@ const DIRECT_FIELDS: &[&str] = &[
     "new_connections",
     // Dropped when the number of keys has changed. Without it, no slot is named and no plan is recommended.
     "fullest_slots",
+    // From the last round of samples. Without it, only a note about permissions is missing.
+    "key_prefixes",
 ];
 
 /// Fields of the history of which checks may read only some parts directly.

@@ -3,7 +3,7 @@
 use super::watched_keys::write_grant;
 use crate::checks::Note;
 use crate::checks::prelude::*;
-use rce_cluster::model::key_sample::list_acl_rules;
+use rce_cluster::commands::list_key_sample_rules;
 use rce_cluster::model::server_version::Feature;
 
 pub(super) fn note_denied_samples(context: &Context<'_>) -> Option<Note> {
@@ -20,7 +20,7 @@ pub(super) fn note_denied_samples(context: &Context<'_>) -> Option<Note> {
 
     let has_read_patterns =
         view.members.iter().all(|it| it.has_feature(Feature::ReadPatterns) != Some(false));
-    let rules = Vec::from_iter(list_acl_rules(has_read_patterns).into_iter().map(str::to_owned));
+    let rules = Vec::from_iter(list_key_sample_rules(has_read_patterns).into_iter().map(str::to_owned));
     let (commands, all_keys) = rules.split_at(rules.len() - 1);
     let shell_commands =
         [commands, all_keys].into_iter().filter_map(|rules| write_grant(context, user, rules));
