@@ -29,7 +29,7 @@ pub(super) fn list_overview() -> Vec<Panel> {
         graph("Duration by command, p99", SECONDS)
             .about(
                 "How long the servers run a call, without any wait. A p99 is only as exact as its \
-                 bucket: calls of 0.2 s appear as 0.54 s. The graph has the mean if that is higher than \
+                 bucket: calls of 0.2 s appear as 0.27 s. The graph has the mean if that is higher than \
                  the p99, as for calls of more than half a second. It is empty on Redis 6.2, and \
                  without the permission +latency|histogram.",
             )

@@ -13,7 +13,7 @@ use rce_cluster::parse::latency_histogram::{Bucket, CommandHistogram};
 /// The bounds are among those of the servers, which double from 1024 ns on. So each bucket of a server lies within one of these.
 const EMPTY: Histogram = Histogram::new(&[
     0.000_008, 0.000_033, 0.000_132, 0.000_528, 0.001_056, 0.002_113, 0.004_227, 0.008_454, 0.016_908,
-    0.033_816, 0.067_633, 0.135_266, 0.541_065,
+    0.033_816, 0.067_633, 0.135_266, 0.270_532, 0.541_065,
 ]);
 
 /// The calls of one command that a slow poll has found on a node.
