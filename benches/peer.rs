@@ -13,7 +13,7 @@
 //! - `-- --nodes 30` measures one size.
 //! - `-- --rounds 3` measures each program three times, and shows the medians.
 //! - `-- --short` tries the benchmark with six nodes in a few minutes.
-//! - `-- --defaults` measures only the default settings, with 6 and 30 nodes.
+//! - `-- --defaults` measures only the default settings, with 6 and 30 nodes. `--commands 10` or `60` chooses one application.
 //! - `-- --latency 180` only compares the latency of a client with that of both exporters, for 180 seconds. `RCE_SERVER` names the server.
 //! - `-- --watched-keys 60` measures only what watched keys cost, in 60 passes.
 //!
@@ -49,7 +49,7 @@ use common::real_servers::{available, server};
 use measure::table::{publish, updates};
 use peer::pass::{MeasuredProgram, PassCost, Passes};
 use peer::twin_clusters::TwinClusters;
-use peer::{defaults, hang, latency, tables, watched_keys};
+use peer::{defaults, hang, latency, load, tables, watched_keys};
 use rce_daemon::run::open_files_limit::raise_limit;
 
 /// The numbers of nodes. Half of the nodes are primaries.
@@ -112,8 +112,12 @@ fn compare_defaults(peer: &str, sizes: &[usize], is_short: bool) {
     // Five minutes include one count of the keys in all slots.
     let seconds = if is_short { 60 } else { 300 };
     let mut table = defaults::new_table();
-    for nodes in sizes.iter().filter(|nodes| **nodes <= MAX_NODES_SIDE_BY_SIDE) {
-        defaults::measure(&mut table, peer, *nodes, seconds);
+    for &nodes in sizes.iter().filter(|nodes| **nodes <= MAX_NODES_SIDE_BY_SIDE) {
+        for commands in [&load::TEN_COMMANDS[..], &load::COMMANDS] {
+            if number_after("--commands").is_none_or(|wanted| wanted == commands.len()) {
+                defaults::measure(&mut table, peer, defaults::Shape { nodes, commands }, seconds);
+            }
+        }
     }
 
     table.print();

@@ -1,5 +1,5 @@
 //! Measures both exporters as people run them: with their default settings, at the same time, and each with a cluster of its own. An
-//! application sends ten commands to each primary. A further cluster has no exporter, and the CPU time of its primaries is subtracted.
+//! application sends commands to each primary. A further cluster has no exporter, and the CPU time of its primaries is subtracted.
 
 use std::process::Command;
 use std::sync::mpsc::Sender;
@@ -21,6 +21,13 @@ const PEER_SCRAPE_SECONDS: u64 = 15;
 /// Seconds before the measurement. They cover the first count of the keys, and the first durations of commands.
 const WARM_UP_SECONDS: u64 = 60;
 
+/// The size of a cluster, and the different commands of its application. redis_exporter costs much more for each command.
+#[derive(Clone, Copy)]
+pub(crate) struct Shape {
+    pub(crate) nodes: usize,
+    pub(crate) commands: &'static [&'static str],
+}
+
 /// A cluster with its application.
 struct Workplace {
     _application: Sender<()>,
@@ -29,10 +36,10 @@ struct Workplace {
 }
 
 impl Workplace {
-    fn boot(nodes: usize) -> Self {
+    fn boot(Shape { nodes, commands }: Shape) -> Self {
         let cluster = Cluster::of(nodes / 2, 1).node_timeout_ms(15_000).boot();
         let primaries = Vec::from_iter((0..nodes / 2).map(|shard| cluster.primary(shard).to_owned()));
-        let application = start_ordinary_application(&cluster, &primaries);
+        let application = start_ordinary_application(&cluster, &primaries, commands);
         Self { _application: application, primaries: Servers::connect(&primaries), cluster }
     }
 }
@@ -53,8 +60,8 @@ struct CpuTimes {
 }
 
 impl RunningProgram {
-    fn start_ours(name: &'static str, program: &str, nodes: usize) -> Self {
-        let workplace = Workplace::boot(nodes);
+    fn start_ours(name: &'static str, program: &str, shape: Shape) -> Self {
+        let workplace = Workplace::boot(shape);
         let seeds = [("default".to_owned(), workplace.cluster.primary(0).to_owned())];
         let daemon = exporter::start_command(Command::new(program), &seeds, Pace::DEFAULT);
         Self {
@@ -66,8 +73,8 @@ impl RunningProgram {
         }
     }
 
-    fn start_peer(program: &str, nodes: usize) -> Self {
-        let workplace = Workplace::boot(nodes);
+    fn start_peer(program: &str, shape: Shape) -> Self {
+        let workplace = Workplace::boot(shape);
         let daemon = start_peer(program, workplace.cluster.primary(0), &[]);
         let paths = list_peer_paths(&workplace.cluster);
         Self { name: "redis_exporter", daemon, paths, scrape_seconds: PEER_SCRAPE_SECONDS, workplace }
@@ -84,6 +91,7 @@ impl RunningProgram {
 pub(crate) fn new_table() -> Table {
     Table::new([
         "nodes",
+        "commands",
         "program",
         "its CPU, ms a minute",
         "against redis_exporter",
@@ -92,13 +100,13 @@ pub(crate) fn new_table() -> Table {
     ])
 }
 
-/// Measures one size of the cluster for so many `seconds`, and adds a row for each program. `RCE_OLD_PROGRAM` names a further build.
-pub(crate) fn measure(table: &mut Table, peer: &str, nodes: usize, seconds: u64) {
-    let mut unwatched = Workplace::boot(nodes);
-    let mut programs = vec![RunningProgram::start_peer(peer, nodes)];
-    programs.push(RunningProgram::start_ours("this exporter", &exporter::program(), nodes));
+/// Measures one shape for so many `seconds`, and adds a row for each program. `RCE_OLD_PROGRAM` names a further build.
+pub(crate) fn measure(table: &mut Table, peer: &str, shape: Shape, seconds: u64) {
+    let mut unwatched = Workplace::boot(shape);
+    let mut programs = vec![RunningProgram::start_peer(peer, shape)];
+    programs.push(RunningProgram::start_ours("this exporter", &exporter::program(), shape));
     if let Ok(old) = std::env::var("RCE_OLD_PROGRAM") {
-        programs.push(RunningProgram::start_ours("the old program", &old, nodes));
+        programs.push(RunningProgram::start_ours("the old program", &old, shape));
     }
     scrape_for(&mut programs, WARM_UP_SECONDS);
 
@@ -112,10 +120,11 @@ pub(crate) fn measure(table: &mut Table, peer: &str, nodes: usize, seconds: u64)
     let of_peer = after[0].exporter - before[0].exporter;
     for ((program, before), after) in programs.iter_mut().zip(before).zip(after) {
         let own = after.exporter - before.exporter;
-        let of_primary = (after.primaries - before.primaries - without_exporter) / (nodes / 2) as f64;
+        let of_primary = (after.primaries - before.primaries - without_exporter) / (shape.nodes / 2) as f64;
         let pages = scrape(&mut program.daemon, &program.paths);
         table.row([
-            nodes.to_string(),
+            shape.nodes.to_string(),
+            shape.commands.len().to_string(),
             program.name.to_owned(),
             figure(to_millis_a_minute(own)),
             format!("1/{:.0}", of_peer / own),

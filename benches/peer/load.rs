@@ -10,7 +10,7 @@ use std::time::Duration;
 use common::real_servers::Cluster;
 
 /// The commands; `K` stands for a key of the node, `N` for a number.
-const COMMANDS: [&str; 60] = [
+pub(crate) const COMMANDS: [&str; 60] = [
     "SET K:s:N v",
     "GET K:s:N",
     "GETSET K:s:N w",
@@ -73,7 +73,7 @@ const COMMANDS: [&str; 60] = [
     "GETBIT K:bit N",
 ];
 /// The commands of an ordinary application.
-const TEN_COMMANDS: [&str; 10] = [
+pub(crate) const TEN_COMMANDS: [&str; 10] = [
     "SET K:s:N v",
     "GET K:s:N",
     "EXPIRE K:s:N 3600",
@@ -141,9 +141,13 @@ pub(crate) fn start_application(cluster: &Cluster) -> Sender<()> {
     Application::connect(cluster).repeat([&COMMANDS[..], &[FAILING]].concat(), PAUSE)
 }
 
-/// Sends ten commands to each of these primaries, again and again, until the returned value is dropped.
-pub(crate) fn start_ordinary_application(cluster: &Cluster, primaries: &[String]) -> Sender<()> {
-    Application::connect_to(cluster, primaries).repeat(TEN_COMMANDS.to_vec(), PAUSE)
+/// Sends the commands to each of these primaries, again and again, until the returned value is dropped.
+pub(crate) fn start_ordinary_application(
+    cluster: &Cluster,
+    primaries: &[String],
+    commands: &[&'static str],
+) -> Sender<()> {
+    Application::connect_to(cluster, primaries).repeat(commands.to_vec(), PAUSE)
 }
 
 /// Leaves the keys and the statistics of the application on the servers.
