@@ -706,7 +706,7 @@ components:
           items: { type: object, required: [from, until], properties: { from: { type: number }, until: { type: number } } }
         changes_before: { type: array, maxItems: 15, items: { $ref: "#/components/schemas/IncidentEvent" }, description: "The changes of the 15 minutes before its start, oldest first." }
         events: { type: array, maxItems: 60, items: { $ref: "#/components/schemas/IncidentEvent" }, description: Oldest first. }
-        omitted_events: { type: integer, description: Number of repeated events that both lists leave out. }
+        omitted_events: { type: integer, description: "Number of events that both lists leave out, repetitions first." }
         follow_ups:
           type: object
           description: >-
@@ -806,13 +806,14 @@ components:
         lost: { type: integer, description: Number of lost slots. }
     RestartEvent:
       type: object
-      required: [at, kind, node, node_id, new_node_id, last_seen_at, uptime_seconds, memory_bytes, maxmemory_bytes, sign]
+      required: [at, kind, node, node_id, new_node_id, started_at, last_seen_at, uptime_seconds, memory_bytes, maxmemory_bytes, sign]
       properties:
         at: { type: number, description: The first poll that showed the new process. }
         kind: { const: node_restarted }
         node: { $ref: "#/components/schemas/Label" }
         node_id: { $ref: "#/components/schemas/NodeId" }
         new_node_id: { type: [string, "null"], description: "The id of the new process, if it has lost its nodes.conf." }
+        started_at: { type: [number, "null"], description: "The start of the new process by its uptime, if that was more than three poll intervals before `at`." }
         last_seen_at: { type: number, description: "The poll with the last reply of the previous process. The next three values are from that reply." }
         uptime_seconds: { type: [integer, "null"] }
         memory_bytes: { type: [integer, "null"], description: "Resident memory (INFO used_memory_rss)." }

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::alerts::{Alert, Alerts, FormerAlert, NodeFinding, OpenProblem, RecordQuery};
-use crate::incidents::{Incident, Incidents, PollFacts, SlotSeconds};
+use crate::incidents::{Incident, Incidents, PollFacts, SlotSeconds, WatchedTime};
 use crate::signals::{SignalSeries, Signals};
 use rce_cluster::commands::OptIns;
 use rce_cluster::model::address::Target;
@@ -35,7 +35,7 @@ use rce_trackers::membership::SeparateClusters;
 use rce_trackers::memory::SampleRound;
 use rce_trackers::previous_poll::PreviousPoll;
 use rce_trackers::watched_keys::{KeyHistories, OwnReadCounter};
-use rce_trackers::{HistorySummary, Trackers};
+use rce_trackers::{HistorySummary, MAX_POLL_INTERVALS, Trackers};
 
 pub use state_file::{SavedState, StateError, StateIdentity};
 
@@ -249,6 +249,12 @@ impl History {
         for event in changes.chain(self.alerts.open.update(problems, now)) {
             Arc::make_mut(&mut self.event_log).push(LoggedEvent { seen_at: now, event });
         }
+
+        for failover in summary.topology.failovers.iter().filter(|it| it.is_handover) {
+            if now.duration_since(failover.seen_at) <= self.interval * MAX_POLL_INTERVALS {
+                Arc::make_mut(&mut self.event_log).mark_as_planned(&failover.new_primary, failover.seen_at);
+            }
+        }
         Arc::clone(&self.event_log)
     }
 
@@ -264,8 +270,12 @@ impl History {
     }
 
     /// The incidents with steps that still help, newest first.
-    pub(crate) fn list_remaining_work(&self, now: MonotonicTime) -> Vec<Arc<Incident>> {
-        self.incidents.list_with_work(now)
+    pub(crate) fn list_remaining_work(&self, view: &ClusterView) -> Vec<Arc<Incident>> {
+        self.incidents.list_with_work(view)
+    }
+
+    pub(crate) fn watched_time(&self) -> WatchedTime {
+        self.incidents.watched.clone()
     }
 
     /// Lists the primaries on which a step of the status page delays full syncs with `repl-diskless-sync-delay`, or removes that delay.

@@ -13,11 +13,13 @@ mod incident;
 mod joining;
 mod losses;
 mod request_sum;
+mod restore_reasons;
 mod samples;
 mod service_totals;
 mod timeline;
 mod title;
 mod total_outage;
+mod watched_time;
 mod words;
 
 use std::cmp::Reverse;
@@ -41,8 +43,10 @@ pub use follow_up::FollowUp;
 pub use harm::Period;
 pub use incident::Incident;
 pub use request_sum::Basis;
+pub use restore_reasons::is_restore_without_reason;
 pub(crate) use service_totals::SlotSeconds;
 pub use timeline::Timeline;
+pub use watched_time::WatchedTime;
 
 /// How long an incident is kept after its end.
 pub const MAX_AGE: Duration = Duration::from_secs(30 * 86_400);
@@ -75,6 +79,8 @@ pub(crate) struct Incidents {
     all: Vec<Arc<Incident>>,
     samples: Samples,
     last_poll: Option<MonotonicTime>,
+    #[serde(default)]
+    pub(crate) watched: WatchedTime,
     /// The first poll since the start of the exporter, or since its last pause.
     #[serde(skip)]
     watching_since: Option<MonotonicTime>,
@@ -93,6 +99,7 @@ impl Incidents {
         let now = poll.view.polled_at;
         let elapsed = now.duration_since(self.last_poll.unwrap_or(now));
         let absence = self.find_absence(now, poll.interval);
+        self.watched.add_poll(now, absence);
         let elapsed = if absence.is_some() { Duration::ZERO } else { elapsed };
         let outage = self.outage_proof.add_poll(poll, elapsed);
         let is_urgent = |open: &OpenFinding<'_>| Incident::is_caused_by(open.result.severity);
@@ -150,9 +157,9 @@ impl Incidents {
 
     /// Lists the incidents with follow-up steps that still help, newest first. Incidents that were too short for a record are included,
     /// because a quick repair can leave steps to do, too.
-    pub(crate) fn list_with_work(&self, now: MonotonicTime) -> Vec<Arc<Incident>> {
+    pub(crate) fn list_with_work(&self, view: &ClusterView) -> Vec<Arc<Incident>> {
         let all = self.all.iter().rev().chain(&self.advice);
-        all.filter(|it| !it.follow_ups.list_helpful(now).is_empty()).cloned().collect()
+        all.filter(|it| !it.follow_ups.list_helpful(view).is_empty()).cloned().collect()
     }
 
     /// Lists the primaries on which a step delays full syncs, or removes that delay. Only incidents that are not final count.

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use crate::alerts::{Alert, FormerAlert, NodeFinding, OpenProblem};
 use crate::history::History;
-use crate::incidents::{Incident, PollFacts};
+use crate::incidents::{Incident, PollFacts, WatchedTime};
 use crate::signals::{ClusterSignals, SignalSeries, SignalSources};
 use rce_cluster::commands::Replies;
 use rce_cluster::model::address::AddressTranslator;
@@ -94,6 +94,8 @@ pub struct PollResult {
     pub notes: Vec<Note>,
     /// The incidents of the last 30 days, newest first.
     pub incidents: Vec<Arc<Incident>>,
+    /// The time that the incidents and the events cover.
+    pub watched: WatchedTime,
     /// The incidents with steps that still help, also those without a record.
     pub remaining_work: Vec<Arc<Incident>>,
     /// Whether the series by command are left out of the metrics.
@@ -280,6 +282,7 @@ pub fn analyze_snapshots(
         open_problems: Vec::new(),
         node_findings: Vec::new(),
         incidents: Vec::new(),
+        watched: WatchedTime::default(),
         remaining_work: Vec::new(),
         signal_series: SignalSeries::default(),
         is_unreachable_together: None,
@@ -330,7 +333,8 @@ fn record_poll(
         is_resuming,
     });
     result.incidents = incidents;
-    result.remaining_work = history.list_remaining_work(now);
+    result.remaining_work = history.list_remaining_work(&result.view);
+    result.watched = history.watched_time();
     result.history.service.observed = totals.observed;
     result.history.service.unserved = totals.unserved;
 

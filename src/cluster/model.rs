@@ -34,6 +34,7 @@ pub mod reply;
 pub mod replying_node;
 pub mod server_version;
 pub mod service;
+pub mod setting_values;
 mod severity;
 pub mod shell_quote;
 pub mod slots;

@@ -3,7 +3,8 @@
 //!
 //! | path | returns |
 //! |---|---|
-//! | `/`, `/clusters/NAME` | status pages: of all clusters, or of `?owner=…&environment=…`; of one, with findings, load, slots, nodes and events |
+//! | `/`, `/clusters/NAME` | status pages: of all clusters, or of `?owner=…&environment=…`; of one, with findings, load, slots, nodes and changes |
+//! | `/clusters/NAME/events` | the page with all changes, and all findings that began or ended |
 //! | `/clusters/NAME/incidents/ID` | the page of one incident; with `.md` after the id, its Markdown |
 //! | `/metrics` | the metrics of all clusters, or of `?cluster=NAME` (400 if there is none of that name); `?series=` selects a set |
 //! | `/-/healthy` | 200 while the poll loops run, 503 if one has had no poll for 3 intervals; names those that panicked |
@@ -19,7 +20,8 @@
 //! | `/api/v1/check` | the report that `check --exporter` prints, and its verdict |
 //! | `/api/v1/sd` | Prometheus `http_sd`: one target per cluster |
 //!
-//! Methods other than `GET` and `HEAD` get 405, other paths 404. No request can make the exporter connect to an address.
+//! Methods other than `GET` and `HEAD` get 405, other paths 404. The path of a page with a slash at its end is redirected.
+//! No request can make the exporter connect to an address.
 #![allow(
     clippy::disallowed_methods,
     reason = "the server judges the age of results and connections by the clock, and runs a task per connection"

@@ -42,7 +42,7 @@ pub use framework::row::{
 pub use framework::source::Source;
 pub use impact::find_client_delays;
 pub use memory::compute_fragmentation_limit;
-pub use reachability::compute_gossip_limit;
+pub use reachability::{compute_gossip_limit, has_moved_slots};
 pub use replication::list_lag_limits;
 pub use results::client_failures::{assume_total_outage, measure_failures};
 pub use results::cluster_impact::measure_cluster_impact;

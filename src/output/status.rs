@@ -10,6 +10,7 @@ mod terminal;
 pub use json::api;
 pub use pages::cluster_filter::ClusterFilter;
 pub use pages::cluster_page::render_cluster_page;
+pub use pages::events::render_events_page;
 pub use pages::html::{FAVICON, SCRIPT, STYLESHEET};
 pub use pages::incidents::{render_incident_markdown, render_incident_page};
 pub use pages::not_found::render_not_found_page;

@@ -27,7 +27,7 @@ pub(super) use kept_keys::KeptKeyTracker;
 pub use kept_keys::KeptKeys;
 pub use last_writes::Replicated;
 pub(super) use last_writes::{LastWrites, update_last_writes};
-pub use lost_keys::facts::{DataLoss, KeyHistory, KeyLoss, LossCause, MovedLoss};
+pub use lost_keys::facts::{DataLoss, KeyHistory, KeyLoss, LossCause, MinorLoss, MovedLoss};
 pub(super) use lost_keys::moved_slots::MoveTracker;
 pub(super) use lost_keys::{DataLossTracker, update_key_histories};
 pub use lost_writes::LostWrites;

@@ -314,6 +314,7 @@ impl Trackers {
             orphaned_keys: BTreeMap::clone(&self.orphaned_keys),
             moved_losses,
             data_losses,
+            minor_losses: self.data_loss.list_minor_losses(),
             absences,
             spare_copies,
             kept_keys,

@@ -41,7 +41,7 @@ impl RestartTracker {
             new.extend(self.detect_new_id(view, member));
         }
         for member in &view.members {
-            new.extend(self.follow_member(view, member));
+            new.extend(self.follow_member(view, member, interval));
         }
 
         if !view.members.is_empty() {
@@ -76,7 +76,7 @@ impl RestartTracker {
         self.processes.get_mut(&member.id)?.replace(view, member, new_id)
     }
 
-    fn follow_member(&mut self, view: &ClusterView, member: &Member) -> Option<Restart> {
+    fn follow_member(&mut self, view: &ClusterView, member: &Member, interval: Duration) -> Option<Restart> {
         let Some(snapshot) = member.snapshot_with_info() else {
             self.processes.get_mut(&member.id)?.add_silence(view, member);
             return None;
@@ -88,7 +88,7 @@ impl RestartTracker {
                 process.add_reply(view, member, snapshot);
                 return None;
             }
-            Some(previous) => previous.find_restart(view, member, snapshot),
+            Some(previous) => previous.find_restart(view, member, snapshot, interval),
             None => None,
         };
         self.processes.insert(member.id, WatchedProcess::new(view, member, snapshot));

@@ -7,7 +7,7 @@ use super::bus_queues::BusQueue;
 use super::connections::{ClientGroups, NewConnections};
 use super::counter_rates::CounterRates;
 use super::data_loss::{
-    Absence, ClientWrites, DataLoss, Flushes, KeptKeys, KeyHistory, MovedLoss, OrphanedKeys,
+    Absence, ClientWrites, DataLoss, Flushes, KeptKeys, KeyHistory, MinorLoss, MovedLoss, OrphanedKeys,
 };
 use super::failover::{FailedHandovers, HandoverRequests, Topology, TrafficAfterFailovers};
 use super::forecasts::Forecasts;
@@ -76,6 +76,8 @@ pub struct HistorySummary {
     pub moved_losses: Vec<MovedLoss>,
     /// Data losses that are not restored yet, by owner of the slots.
     pub data_losses: BTreeMap<NodeId, DataLoss>,
+    /// The last time that most keys were missing without a data loss, by owner of the slots.
+    pub minor_losses: BTreeMap<NodeId, MinorLoss>,
     /// What has happened since a node last had the keys of its shard, for the nodes that do not have them now.
     pub absences: BTreeMap<NodeId, Absence>,
     /// The nodes that are away or have just come back, and whose shard has all writes that they have had since this time.

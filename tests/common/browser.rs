@@ -154,9 +154,14 @@ impl Browser {
         }
     }
 
+    /// Begins to load a page, whose address may change on the way.
+    pub fn navigate(&self, url: &str) {
+        self.call("Page.navigate", &json!({ "url": url }));
+    }
+
     /// Loads a page and waits until it is complete.
     pub fn open(&self, url: &str) {
-        self.call("Page.navigate", &json!({ "url": url }));
+        self.navigate(url);
         self.until(
             "the page is loaded",
             &format!("document.readyState === 'complete' && location.href === {url:?}"),

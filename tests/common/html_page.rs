@@ -201,20 +201,18 @@ impl Page {
         }
     }
 
-    /// Fails on links to other sites, and on anything loaded from there.
+    /// Fails on links to other sites, on anything loaded from there, and on paths from the root, which would leave the prefix of a proxy.
     fn check_links(&self) {
         for element in &self.elements {
             for attribute in ["href", "src"] {
                 let link = element.attribute(attribute);
-                let local = link.is_empty()
-                    || link.starts_with('#')
-                    || (link.starts_with('/') && !link.starts_with("//"));
+                let local = link.is_empty() || link.starts_with('#') || is_relative(link);
                 let icon = element.name == "link" && link.starts_with("data:image/svg+xml,");
                 assert!(local || icon, "{element:?}");
             }
 
             if element.name == "script" {
-                assert_eq!(element.attribute("src"), "/assets/page.js");
+                assert_eq!(to_path(element.attribute("src")), "/assets/page.js");
                 assert!(element.text.is_empty());
             }
         }
@@ -239,12 +237,26 @@ impl Page {
         self.elements.iter().filter(move |element| element.has_class(class))
     }
 
-    /// Paths of this server in links and sources.
-    pub fn paths(&self) -> BTreeSet<String> {
+    /// The relative addresses in links and sources.
+    pub fn addresses(&self) -> impl Iterator<Item = &str> {
         let links =
             self.elements.iter().flat_map(|element| ["href", "src"].map(|name| element.attribute(name)));
-        links.filter(|link| link.starts_with('/')).map(str::to_owned).collect()
+        links.filter(|link| is_relative(link))
     }
+
+    /// The paths of this server that links and sources lead to.
+    pub fn paths(&self) -> BTreeSet<String> {
+        self.addresses().map(to_path).collect()
+    }
+}
+
+fn is_relative(link: &str) -> bool {
+    link.starts_with("./") || link.starts_with("../")
+}
+
+/// Converts an address that first leads up to the root into a path.
+pub fn to_path(address: &str) -> String {
+    format!("/{}", address.trim_start_matches("../").trim_start_matches("./"))
 }
 
 fn text(bytes: &[u8]) -> String {

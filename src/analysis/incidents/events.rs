@@ -30,7 +30,7 @@ impl Incident {
             timeline.remove_since(reshard.started_at, kind);
         }
         let text = shorten(&format!("reshard {}", reshard.describe()));
-        self.add_entry(Entry { at: reshard.started_at, kind: kind.into(), check: None, text });
+        self.add_entry(Entry { at: reshard.started_at, kind: kind.into(), check: None, text, topic: None });
     }
 
     fn add_entry(&mut self, entry: Entry) {

@@ -2,6 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::PollFacts;
+use super::restore_reasons::is_restore_without_reason;
 use super::timeline::shorten;
 use rce_cluster::model::control_characters::replace_control_characters;
 use rce_cluster::model::time::MonotonicTime;
@@ -31,12 +33,15 @@ pub struct FollowUp {
     /// Whether the servers show that the step is done, or that nothing is left to do.
     #[serde(default)]
     pub is_done: bool,
+    /// Whether the step is a restore for which no poll has shown a reason.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_only_possible: bool,
 }
 
 impl FollowUp {
     /// Converts a step of a finding to its stored form. If its commands are too long, all are left out, because running only some of them
     /// can do harm.
-    pub(super) fn new(urgent: &OpenFinding<'_>, marked: &MarkedStep, at: MonotonicTime) -> Self {
+    pub(super) fn new(urgent: &OpenFinding<'_>, marked: &MarkedStep, poll: &PollFacts<'_>) -> Self {
         let step = &marked.step;
         let mut text = shorten(&advice::to_plain_text(&step.text).replace('`', "")).into_string();
         if let Some(caution) = step.commands.iter().find(|command| advice::is_caution(&command.comment)) {
@@ -53,7 +58,15 @@ impl FollowUp {
 
         let check = urgent.result.check.code.into();
         let effect = marked.effect.clone();
-        Self { check, since: urgent.since, at, text: text.into(), commands, effect, ..Self::default() }
+        let at = poll.view.polled_at;
+        let new =
+            Self { check, since: urgent.since, at, text: text.into(), commands, effect, ..Self::default() };
+        Self { is_only_possible: new.lacks_reason(poll), ..new }
+    }
+
+    /// Whether the step is a restore for which this poll shows no reason.
+    pub(super) fn lacks_reason(&self, poll: &PollFacts<'_>) -> bool {
+        is_restore_without_reason(&self.effect, &self.check, self.since, poll.view, poll.summary)
     }
 
     /// Whether this step makes the `other` step needless.

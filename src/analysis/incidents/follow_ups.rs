@@ -63,16 +63,20 @@ impl FollowUps {
         self.steps.iter().filter(|step| step.is_due).collect()
     }
 
-    /// Whether a step that has outlasted its finding may not be done yet.
+    /// Whether a step that has outlasted its finding may not be done yet. A restore that is only possible is no work.
     pub fn has_work(&self) -> bool {
-        self.steps.iter().any(|step| step.is_due && !step.is_done)
+        self.steps.iter().any(|step| step.is_due && !step.is_done && !step.is_only_possible)
     }
 
-    /// The steps for the status page, in their order: those that still help.
-    pub fn list_helpful(&self, now: MonotonicTime) -> Vec<&FollowUp> {
-        let steps =
-            self.preparations.iter().map(|(step, _)| step).chain(self.steps.iter().filter(|it| !it.is_done));
-        steps.filter(|step| step.is_due && now < step.at.plus(TIME_ON_PAGE)).collect()
+    /// The steps for the status page, in their order: those that still help. Restores wait during a split brain, because they could write
+    /// to its loser.
+    pub fn list_helpful(&self, view: &ClusterView) -> Vec<&FollowUp> {
+        let is_split = !view.coverage.conflicting.is_empty();
+        let is_withheld = |step: &FollowUp| step.is_only_possible || (is_split && step.is_restore());
+        let open = self.steps.iter().filter(|step| !step.is_done && !is_withheld(step));
+
+        let steps = self.preparations.iter().map(|(step, _)| step).chain(open);
+        steps.filter(|step| step.is_due && view.polled_at < step.at.plus(TIME_ON_PAGE)).collect()
     }
 
     /// Whether the status page shows a step that changes a setting back, or may show it when the settings have been read again.
@@ -131,7 +135,7 @@ impl FollowUps {
             let is_begun =
                 list.iter().any(|it| it.effect.kind == EffectKind::Hold && it.effect.is_shown(view));
             let mut lasting = Vec::new();
-            for step in list.iter().filter(|it| it.outlasts_finding).map(|it| FollowUp::new(urgent, it, now))
+            for step in list.iter().filter(|it| it.outlasts_finding).map(|it| FollowUp::new(urgent, it, poll))
             {
                 let at =
                     self.offered.iter().find(|known| known.includes(&step)).map_or(now, |known| known.at);
@@ -142,7 +146,7 @@ impl FollowUps {
             }
 
             if urgent.result.check.steps.ends_split_brain && !lasting.is_empty() {
-                self.replace_preparations(urgent, &list, &lasting, view);
+                self.replace_preparations(urgent, &list, &lasting, poll);
             }
             self.add_steps(&lasting);
         }
@@ -170,16 +174,16 @@ impl FollowUps {
         urgent: &OpenFinding<'_>,
         list: &[MarkedStep],
         lasting: &[FollowUp],
-        view: &ClusterView,
+        poll: &PollFacts<'_>,
     ) {
         let named = lasting.iter().flat_map(|step| &step.effect.nodes).copied();
-        let losers = Vec::from_iter(named.filter(|id| is_claimant(*id, view)));
+        let losers = Vec::from_iter(named.filter(|id| is_claimant(*id, poll.view)));
 
         let preparations = Arc::make_mut(&mut self.preparations);
         preparations.retain(|(_, known)| known.iter().all(|id| !losers.contains(id)));
         for step in list {
             if matches!(step.effect.kind, EffectKind::Save | EffectKind::Hold | EffectKind::Reconnect) {
-                preparations.push((FollowUp::new(urgent, step, view.polled_at), losers.clone()));
+                preparations.push((FollowUp::new(urgent, step, poll), losers.clone()));
             }
         }
     }
@@ -195,16 +199,31 @@ impl FollowUps {
             if let Some(known) = steps.iter_mut().find(|known| known.includes(step) && is_kept(known)) {
                 known.at = step.at;
                 known.is_done = false;
+                known.is_only_possible &= step.is_only_possible;
                 continue;
             }
 
             let position =
                 steps.iter().position(|known| new[index..].iter().any(|later| later.includes(known)));
+            let had_reason = steps.iter().any(|known| step.includes(known) && !known.is_only_possible);
+            let is_only_possible = step.is_only_possible && !had_reason;
             steps.retain(|known| !step.includes(known));
             if steps.len() < MAX_STEPS {
-                steps.insert(position.unwrap_or(steps.len()), step.clone());
+                steps.insert(position.unwrap_or(steps.len()), FollowUp { is_only_possible, ..step.clone() });
             } else {
                 self.is_incomplete = true;
+            }
+        }
+    }
+
+    /// Turns a possible restore into an offer once a poll shows a reason for it. A loss shows only when the shard is back, so the polls
+    /// shortly after the finding count, too.
+    fn find_reasons_for_restores(&mut self, poll: &PollFacts<'_>) {
+        for index in 0..self.steps.len() {
+            let step = &self.steps[index];
+            let is_recent = poll.view.polled_at < step.at.plus(TIME_TO_SETTLE);
+            if step.is_only_possible && is_recent && !step.lacks_reason(poll) {
+                Arc::make_mut(&mut self.steps)[index].is_only_possible = false;
             }
         }
     }
@@ -215,6 +234,8 @@ impl FollowUps {
         // A proof that begins later does not cover a copy from an earlier absence of the same node.
         let proofs = poll.summary.spare_copies.iter().filter(|(_, since)| **since < started_at);
         self.spare.extend(proofs.map(|(id, _)| *id));
+
+        self.find_reasons_for_restores(poll);
 
         let view = poll.view;
         if !view.has_reply() || !self.needs_polls(view.polled_at) {

@@ -30,7 +30,7 @@ const TIME_BEFORE: Duration = Duration::from_secs(900);
 const TIME_AFTER: Duration = Duration::from_secs(30);
 
 /// Maximum number of events from before its start that an incident keeps. The next two limit its later events and the exporter's absences.
-pub(super) const MAX_CHANGES: usize = 15;
+pub(super) const MAX_CHANGES: usize = 30;
 pub(super) const MAX_EVENTS: usize = 60;
 const MAX_ABSENCES: usize = 10;
 
@@ -105,6 +105,9 @@ pub struct Incident {
     pub(crate) chart: Chart,
     /// The number of keys that shards have lost.
     pub(crate) lost_keys: u64,
+    /// The number of keys that shards lacked after a restart or a failover, and that no check reports, because they are few or a cache.
+    #[serde(default)]
+    pub(super) missing_keys: u64,
     /// Whether the exporter would have seen a loss of keys.
     pub(crate) are_keys_compared: bool,
     /// Whether two primaries took writes for the same slots. The writes of one of them are lost, and nothing counts these writes.
@@ -161,6 +164,7 @@ impl Incident {
             harm: Harm::default(),
             chart: Chart::new(first.since.minus(LOOKBACK.max(poll.interval * 2)), poll.interval),
             lost_keys: 0,
+            missing_keys: 0,
             lost_writes: 0,
             own_losses: Vec::new(),
             has_loss_elsewhere: false,
@@ -217,7 +221,7 @@ impl Incident {
             for (at, kind, text) in part.follow(&present, poll) {
                 let check = Some((code.clone(), part.severity));
                 let text = shorten(&text);
-                self.events.add(Entry { at, kind: kind.into(), check, text }, MAX_EVENTS);
+                self.events.add(Entry { at, kind: kind.into(), check, text, topic: None }, MAX_EVENTS);
             }
 
             let is_first = self

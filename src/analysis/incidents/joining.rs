@@ -92,7 +92,10 @@ impl Incident {
             format!("The finding goes on in the incident of {}.", poll.view.format_time(home.started_at));
         let at = poll.view.polled_at;
         let check = Some((check.code.into(), *severity));
-        self.events.add(Entry { at, kind: "finding_closed".into(), check, text: text.into() }, MAX_EVENTS);
+        self.events.add(
+            Entry { at, kind: "finding_closed".into(), check, text: text.into(), topic: None },
+            MAX_EVENTS,
+        );
     }
 
     /// Whether requests can fail now because of the problems of this incident.

@@ -8,46 +8,55 @@ use std::sync::Arc;
 use super::PollFacts;
 use super::incident::Incident;
 use super::samples::LOOKBACK;
-use rce_cluster::model::cluster_view::Member;
+use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::time::MonotonicTime;
 use rce_diagnosis::checks::reports_losses;
+use rce_trackers::HistorySummary;
 
 /// Keys or writes that are missing now.
-struct Loss {
-    seen_at: MonotonicTime,
+pub(super) struct Loss {
+    /// The primary whose shard has the loss.
+    pub(super) node: NodeId,
+    pub(super) seen_at: MonotonicTime,
     keys: u64,
+    /// Keys that no check reports, because they are few or a cache.
+    minor_keys: u64,
     writes: u64,
 }
 
 impl Loss {
-    fn from_keys(seen_at: MonotonicTime, keys: u64) -> Self {
-        Self { seen_at, keys, writes: 0 }
+    fn from_keys(node: NodeId, seen_at: MonotonicTime, keys: u64) -> Self {
+        Self { node, seen_at, keys, minor_keys: 0, writes: 0 }
     }
 }
 
-fn list_losses(poll: &PollFacts<'_>) -> Vec<Loss> {
-    let summary = poll.summary;
+pub(super) fn list_losses(view: &ClusterView, summary: &HistorySummary) -> Vec<Loss> {
     let mut losses = Vec::new();
 
     for (id, loss) in &summary.data_losses {
-        let left = poll.view.member(*id).and_then(Member::keys).unwrap_or(loss.keys_before);
-        losses.push(Loss::from_keys(loss.seen_at, loss.keys_before.saturating_sub(left)));
+        let left = view.member(*id).and_then(Member::keys).unwrap_or(loss.keys_before);
+        losses.push(Loss::from_keys(*id, loss.seen_at, loss.keys_before.saturating_sub(left)));
     }
     for loss in &summary.moved_losses {
-        losses.push(Loss::from_keys(loss.seen_at, loss.keys_before.saturating_sub(loss.keys_after)));
+        let keys = loss.keys_before.saturating_sub(loss.keys_after);
+        losses.push(Loss::from_keys(loss.old_owner, loss.seen_at, keys));
     }
     for flush in summary.flushes.recent.iter().filter(|flush| flush.is_loss) {
-        losses.push(Loss::from_keys(flush.seen_at, flush.keys));
+        losses.push(Loss::from_keys(flush.node, flush.seen_at, flush.keys));
     }
-    for loss in summary.node_states.lost_writes.values() {
-        losses.push(Loss { seen_at: loss.seen_at, keys: 0, writes: loss.commands });
+    for (id, loss) in &summary.minor_losses {
+        losses.push(Loss { minor_keys: loss.keys, ..Loss::from_keys(*id, loss.seen_at, 0) });
+    }
+    for (id, loss) in &summary.node_states.lost_writes {
+        losses.push(Loss { writes: loss.commands, ..Loss::from_keys(*id, loss.seen_at, 0) });
     }
     losses
 }
 
 /// Gives each new loss to the incident that has its finding. If its check is turned off, the newest incident gets it.
 pub(super) fn assign_losses(incidents: &mut [Arc<Incident>], poll: &PollFacts<'_>) {
-    let losses = list_losses(poll);
+    let losses = list_losses(poll.view, poll.summary);
     for loss in &losses {
         if incidents.iter().any(|incident| incident.own_losses.contains(&loss.seen_at)) {
             continue;
@@ -79,10 +88,12 @@ impl Incident {
     /// there was a split brain, and whether a loss would have been seen.
     pub(super) fn count_lost_keys(&mut self, poll: &PollFacts<'_>) {
         let mut keys: u64 = 0;
+        let mut minor_keys: u64 = 0;
         let mut writes: u64 = 0;
-        for loss in list_losses(poll) {
+        for loss in list_losses(poll.view, poll.summary) {
             if self.own_losses.contains(&loss.seen_at) {
                 keys = keys.saturating_add(loss.keys);
+                minor_keys = minor_keys.saturating_add(loss.minor_keys);
                 writes = writes.saturating_add(loss.writes);
             } else if self.is_in_time(&loss) {
                 self.has_loss_elsewhere = true;
@@ -90,6 +101,7 @@ impl Incident {
         }
 
         self.lost_keys = self.lost_keys.max(keys);
+        self.missing_keys = self.missing_keys.max(minor_keys);
         self.lost_writes = self.lost_writes.max(writes);
         self.had_split_brain |=
             poll.summary.slot_conflicts.lasting_for(poll.split_brain_polls).next().is_some();

@@ -6,7 +6,7 @@ use itertools::Itertools;
 use serde::{Deserialize, Serialize};
 
 use rce_cluster::model::control_characters::replace_control_characters;
-use rce_cluster::model::event_log::{EventLog, LoggedEvent};
+use rce_cluster::model::event_log::{Event, EventLog, LoggedEvent, NodeChange, TopologyChange};
 use rce_cluster::model::finding::Severity;
 use rce_cluster::model::time::MonotonicTime;
 
@@ -21,17 +21,31 @@ pub struct Entry {
     /// The code and the priority of a check, if the line is about its finding or alert.
     pub check: Option<(Box<str>, Severity)>,
     pub text: Box<str>,
+    /// The node of a restart or a failover, or the name of a changed setting. Lines with different topics are no repetitions.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) topic: Option<Box<str>>,
 }
 
 impl Entry {
     /// Creates the entry for an event of the log. Returns `None` if the event is the opening or closing of a finding.
     pub(super) fn from_event(record: &LoggedEvent, log: &EventLog) -> Option<Self> {
         let text = record.event.to_phrase(log.find_cause_of_failover(record))?.to_string();
-        Some(Self { at: record.seen_at, kind: record.event.kind().into(), check: None, text: shorten(&text) })
+        let has_topic = matches!(
+            record.event,
+            Event::NodeRestarted(_)
+                | Event::SettingChanged(_)
+                | Event::TopologyChanged(NodeChange { change: TopologyChange::Failover { .. }, .. })
+        );
+
+        let kind = record.event.kind().into();
+        let topic = has_topic.then(|| shorten(record.event.topic()));
+        Some(Self { at: record.happened_at(), kind, check: None, text: shorten(&text), topic })
     }
 
+    /// A key that is equal for a line and its repetitions.
     fn group(&self) -> (&str, Option<&str>) {
-        (&self.kind, self.check.as_ref().map(|(code, _)| &**code))
+        let code = self.check.as_ref().map(|(code, _)| &**code);
+        (&self.kind, code.or(self.topic.as_deref()))
     }
 }
 
@@ -43,8 +57,8 @@ pub struct Timeline {
 }
 
 impl Timeline {
-    /// Adds a line. If there are then more than `limit`, the middle line of the most frequent kind is removed. So a flapping finding or a
-    /// long reshard cannot push out a failover.
+    /// Adds a line. If there are then more than `limit`, the middle one of the most frequent repetitions is removed, or else a line of the
+    /// most frequent kind. So a flapping finding or a long reshard cannot push out a failover, and a crash loop no restart of another node.
     pub(super) fn add(&mut self, entry: Entry, limit: usize) {
         let entries = Arc::make_mut(&mut self.entries);
         entries.insert(entries.partition_point(|other| other.at <= entry.at), entry);
@@ -53,7 +67,8 @@ impl Timeline {
         }
         let order = (0..entries.len()).sorted_by_key(|index| entries[*index].group()).collect_vec();
         let groups = order.chunk_by(|one, other| entries[*one].group() == entries[*other].group());
-        if let Some(largest) = groups.max_by_key(|group| group.len()) {
+        let count_kind = |index: usize| entries.iter().filter(|it| it.kind == entries[index].kind).count();
+        if let Some(largest) = groups.max_by_key(|group| (group.len(), count_kind(group[0]))) {
             entries.remove(largest[largest.len() / 2]);
             self.omitted += 1;
         }

@@ -178,8 +178,15 @@ impl Incident {
             0 if self.had_split_brain => {
                 "Writes to one of two primaries are lost, unless somebody has restored them.".to_owned()
             }
+            0 if self.missing_keys > 0 => {
+                let verb = choose_form(self.missing_keys, "key was", "keys were");
+                format!(
+                    "{} {verb} missing after a restart or a failover.",
+                    format_with_commas(self.missing_keys)
+                )
+            }
             0 if self.has_loss_elsewhere => "Another incident of that time has a loss of data.".to_owned(),
-            0 if self.are_keys_compared => "No shard lost its keys.".to_owned(),
+            0 if self.are_keys_compared => "No shard lost most of its keys.".to_owned(),
             0 => "It is not known whether keys were lost.".to_owned(),
             1 => "1 key was lost.".to_owned(),
             keys => format!("About {} keys were lost.", format_rounded_count(keys as f64)),
@@ -241,7 +248,7 @@ impl Incident {
 
     /// The number of lost keys, and how it was found.
     pub fn find_lost_keys(&self) -> (Option<u64>, Basis) {
-        match self.lost_keys {
+        match self.lost_keys.saturating_add(self.missing_keys) {
             0 if self.had_split_brain || self.lost_writes > 0 || !self.are_keys_compared => {
                 (None, Basis::Unknown)
             }

@@ -6,7 +6,9 @@ use super::values::{
 use rce_cluster::model::check_limits::Limits;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::slots::{SLOT_COUNT, SlotSet};
-use rce_diagnosis::checks::{CheckResult, compute_fragmentation_limit, compute_gossip_limit};
+use rce_diagnosis::checks::{
+    CheckResult, SLOTS_UNCOVERED, compute_fragmentation_limit, compute_gossip_limit,
+};
 use rce_trackers::HistorySummary;
 use rce_trackers::counter_rates::Counter;
 use rce_trackers::forecasts::Resource;
@@ -46,9 +48,13 @@ impl SignalSources<'_> {
         let slots = u32::from(SLOT_COUNT);
         cluster.coverage =
             self.uncovered.as_ref().map(|it| CoverageSignal { covered: slots - it.len(), slots });
-        // The finding about unassigned slots names no node.
-        for result in self.list_firing_checks(Signal::Coverage) {
-            cluster.add_finding(Signal::Coverage, result.severity);
+        // The finding about unassigned slots names no node. If no node replies, only the cause of the uncovered slots has a finding.
+        let has_uncovered = self.uncovered.as_ref().is_some_and(|slots| !slots.is_empty());
+        for result in self.check_results.iter().filter(|it| !it.state.findings().is_empty()) {
+            let is_cause = has_uncovered && result.check.explains.contains(&SLOTS_UNCOVERED.code);
+            if is_cause || Signal::Coverage.is_judged_by(result.check) {
+                cluster.add_finding(Signal::Coverage, result.severity);
+            }
         }
 
         ClusterSignals { cluster, nodes }

@@ -35,6 +35,21 @@ pub struct LoggedEvent {
     pub event: Event,
 }
 
+impl LoggedEvent {
+    /// When the event happened, if the server shows that this was long before the poll that showed it.
+    pub fn find_earlier_time(&self) -> Option<MonotonicTime> {
+        match &self.event {
+            Event::NodeRestarted(restart) => restart.started_at,
+            _ => None,
+        }
+    }
+
+    /// The time of the event for people.
+    pub fn happened_at(&self) -> MonotonicTime {
+        self.find_earlier_time().unwrap_or(self.seen_at)
+    }
+}
+
 /// What can happen to a cluster.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Event {
@@ -158,6 +173,18 @@ impl EventLog {
             self.dropped += 1;
         }
         ring.push_back(Arc::new(record));
+    }
+
+    /// Marks the failover to `new_primary` that the poll at `seen_at` showed as planned. A handover is often confirmed only one poll later.
+    pub fn mark_as_planned(&mut self, new_primary: &str, seen_at: MonotonicTime) {
+        for record in self.rings.iter_mut().flatten().filter(|record| record.seen_at == seen_at) {
+            if let Event::TopologyChanged(NodeChange { node, change, .. }) = &mut Arc::make_mut(record).event
+                && let TopologyChange::Failover { is_planned, .. } = change
+                && &**node == new_primary
+            {
+                *is_planned = Some(true);
+            }
+        }
     }
 
     /// All events, newest first.
@@ -298,6 +325,9 @@ pub enum TopologyChange {
         before: Arc<str>,
         /// Id of the previous primary.
         before_id: NodeId,
+        /// `true` for a confirmed handover, and `false` if the previous primary had failed; `None` if the replies show neither.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        is_planned: Option<bool>,
     },
 }
 

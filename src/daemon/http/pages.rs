@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use axum::extract::{FromRequestParts, Path, Query, State};
 use axum::http::request::Parts;
-use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
-use axum::response::{IntoResponse, Response};
+use axum::http::{HeaderMap, HeaderValue, StatusCode, Uri, header};
+use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::{MethodRouter, get};
 use serde::Deserialize;
 use serde_json::Value as Json;
@@ -85,25 +85,42 @@ impl FromRequestParts<Arc<AppState>> for LatestResult {
         let Path(ClusterPath { name }) =
             Path::from_request_parts(parts, app).await.map_err(IntoResponse::into_response)?;
         let found = app.clusters.load().iter().find(|cluster| *cluster.name == name).map(Self::new);
-        found.ok_or_else(|| not_found(app, &parts.headers, "there is no cluster of this name"))
+        found.ok_or_else(|| not_found(app, &parts.uri, &parts.headers, "there is no cluster of this name"))
     }
 }
 
 /// The response 404, with a sentence about the `problem`. A browser gets a page with links, and other clients get one line.
-fn not_found(app: &AppState, headers: &HeaderMap, problem: &str) -> Response {
+fn not_found(app: &AppState, uri: &Uri, headers: &HeaderMap, problem: &str) -> Response {
     if !prefers_html(headers) {
         return (StatusCode::NOT_FOUND, format!("404: {problem}\n")).into_response();
     }
 
     let clusters = app.clusters.load();
     let names = Vec::from_iter(clusters.iter().map(|cluster| &*cluster.name));
-    let page = Body::from_text(status::render_not_found_page(problem, &names)).into_response(HTML);
+    let page =
+        Body::from_text(status::render_not_found_page(uri.path(), problem, &names)).into_response(HTML);
     (StatusCode::NOT_FOUND, protect_page(page)).into_response()
 }
 
 /// Responds to a path that no route has.
-pub(super) async fn unknown_path(State(app): State<Arc<AppState>>, headers: HeaderMap) -> Response {
-    not_found(&app, &headers, "there is no such page")
+pub(super) async fn unknown_path(State(app): State<Arc<AppState>>, uri: Uri, headers: HeaderMap) -> Response {
+    match remove_final_slash(&uri) {
+        Some(address) => Redirect::temporary(&address).into_response(),
+        None => not_found(&app, &uri, &headers, "there is no such page"),
+    }
+}
+
+/// Returns the address of a page without the slash at the end of its path; `None` for other paths. The address is relative, because a proxy
+/// may have removed a prefix.
+fn remove_final_slash(uri: &Uri) -> Option<String> {
+    let path = uri.path();
+    if !path.starts_with("/clusters/") && !path.starts_with("/runbooks/") {
+        return None;
+    }
+
+    let (_, last_segment) = path.strip_suffix('/')?.rsplit_once('/')?;
+    let query = uri.query().map(|query| format!("?{query}")).unwrap_or_default();
+    Some(format!("../{last_segment}{query}"))
 }
 
 /// Responds with a page or a JSON text. The number of nodes in the text decides whether it is written on another thread.
@@ -188,17 +205,22 @@ pub(super) async fn cluster(cluster: LatestResult, headers: HeaderMap) -> Respon
     )
 }
 
+pub(super) async fn events(cluster: LatestResult, headers: HeaderMap) -> Response {
+    page(&headers, cluster.nodes(), move || status::render_events_page(&cluster.polled())).await
+}
+
 /// The page of an incident, or its Markdown if `.md` follows the id.
 pub(super) async fn incident(
     State(app): State<Arc<AppState>>,
     cluster: LatestResult,
     Path((_, file)): Path<(String, String)>,
+    uri: Uri,
     headers: HeaderMap,
 ) -> Response {
     let (id, is_markdown) = file.strip_suffix(".md").map_or((&*file, false), |id| (id, true));
     let mut incidents = cluster.result.iter().flat_map(|result| &result.incidents);
     let Some(incident) = incidents.find(|incident| incident.id.to_string() == id).cloned() else {
-        return not_found(&app, &headers, "this cluster has no incident with this id");
+        return not_found(&app, &uri, &headers, "this cluster has no incident with this id");
     };
 
     if is_markdown {
@@ -212,11 +234,12 @@ pub(super) async fn incident(
 pub(super) async fn runbook(
     State(app): State<Arc<AppState>>,
     Path(code): Path<String>,
+    uri: Uri,
     headers: HeaderMap,
 ) -> Response {
     let check = CHECKS.into_iter().find(|check| check.code == code);
     if check.is_none() && code != "procedures" {
-        return not_found(&app, &headers, "there is no check of this name");
+        return not_found(&app, &uri, &headers, "there is no check of this name");
     }
 
     let markdown = check.map_or_else(write_procedures, |check| {

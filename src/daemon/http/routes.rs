@@ -38,6 +38,7 @@ pub(super) fn router(app: Arc<AppState>) -> Router {
     Router::new()
         .route("/", get(pages::fleet))
         .route("/clusters/{name}", get(pages::cluster))
+        .route("/clusters/{name}/events", get(pages::events))
         .route("/clusters/{name}/incidents/{id}", get(pages::incident))
         .route("/runbooks", get(pages::runbooks))
         .route("/runbooks/{check}", get(pages::runbook))

@@ -27,7 +27,7 @@ const TEMPLATES_HEADING: &str = "## How to read the steps\n";
 pub fn write_runbook(check: &Check) -> String {
     let mut page = format!(
         "{}\n## Steps\n\nWhile a finding is open, the status page and `check` show its steps with the addresses of your nodes. This \
-         section has only the steps that are the same in every cluster.\n\n",
+         section has only the steps that are the same in every cluster. For the other situations, *Fix* above has the usual way.\n\n",
         check.runbook_without_templates()
     );
 
@@ -47,8 +47,9 @@ pub fn write_runbook(check: &Check) -> String {
         let steps = find_section(templates, situation).steps;
         let list: Option<String> =
             steps.iter().zip(1..).map(|(step, number)| write_step(step, number)).collect();
-        page += list.as_deref().unwrap_or("The steps depend on your nodes. *Fix* above has the usual way.\n");
-        page.push('\n');
+        if let Some(list) = list {
+            page += &format!("{list}\n");
+        }
     }
     page
 }

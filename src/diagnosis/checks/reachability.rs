@@ -19,6 +19,6 @@ pub(super) mod quorum_lost;
 pub(super) mod view_incomplete;
 
 pub(super) use cluster_unreachable::note_failing_seeds;
-pub use gossip_rate_high::compute_gossip_limit;
+pub use gossip_rate_high::{compute_gossip_limit, has_moved_slots};
 pub(super) use gossip_rate_high::{note_publish_load, note_regular_pings};
 pub(super) use optional_rights::note_optional_rights;

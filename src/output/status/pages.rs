@@ -2,7 +2,7 @@
 
 pub(super) mod cluster_filter;
 pub(super) mod cluster_page;
-mod events;
+pub(super) mod events;
 mod findings;
 mod headline;
 pub(super) mod html;
@@ -10,6 +10,7 @@ pub(super) mod incidents;
 mod migrations;
 pub(super) mod not_found;
 mod reachability_matrix;
+mod relative_addresses;
 pub(super) mod runbook_pages;
 mod shard_load;
 mod shards;

@@ -24,7 +24,7 @@ use crate::counters::Process;
 use crate::per_node::PerNode;
 use crate::previous_poll::PreviousPoll;
 use continuity::LastReply;
-use facts::{DataLoss, KeyHistory, KeyLoss, LossCause};
+use facts::{DataLoss, KeyHistory, KeyLoss, LossCause, MinorLoss};
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::event_log::{NodeChange, TopologyChange};
@@ -43,6 +43,8 @@ const EXPIRED_AT_LOAD: &str = "rdb_last_load_keys_expired";
 /// The keys that a new holder is expected to have after a restart or a failover. They become a loss if most of them are missing.
 struct PossibleLoss {
     keys: LastingKeys,
+    /// The number of keys including those of a cache and those that expire soon.
+    total: u64,
     held_until: Option<MonotonicTime>,
     cause: LossCause,
 }
@@ -58,6 +60,12 @@ impl PossibleLoss {
             may_be_cache: !is_loss(self.keys.protected, keys),
         })
     }
+
+    /// Returns the missing keys if the new holder, which accounts for `keys` keys, lacks most of all keys, and that is no loss.
+    fn find_minor_loss(&self, keys: u64, seen_at: MonotonicTime) -> Option<MinorLoss> {
+        let is_minor = is_most_lost(self.total, keys) && !is_loss(self.keys.all, keys);
+        is_minor.then(|| MinorLoss { keys: self.total - keys, seen_at })
+    }
 }
 
 /// An owner of slots, and the keys in them at its last reply.
@@ -68,6 +76,8 @@ struct SlotOwner {
     keys: KeyCounts,
     replied_at: MonotonicTime,
     loss: Option<DataLoss>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    minor_loss: Option<MinorLoss>,
     /// The number of the owner's keys, including those of a cache and those that expire soon. Keys from another shard are left out.
     total: u64,
     /// The keys that the owner has got with other slots since the loss, less those that it has given away. They do not count as
@@ -135,6 +145,11 @@ impl DataLossTracker {
         losses
     }
 
+    /// The last minor loss of each owner of slots.
+    pub(crate) fn list_minor_losses(&self) -> BTreeMap<NodeId, MinorLoss> {
+        self.owners.iter().filter_map(|(id, owner)| Some((*id, owner.minor_loss?))).collect()
+    }
+
     /// Forgets how many keys the owners had. Their losses stay.
     pub(crate) fn forget_keys(&mut self) {
         self.owners.retain(|_, owner| owner.loss.is_some());
@@ -173,6 +188,7 @@ impl DataLossTracker {
             Some(last) => last.possible_loss(view, member, snapshot, keys_elsewhere),
             None => keys_on_cut_off_replica(view, member, snapshot).map(|keys| PossibleLoss {
                 keys,
+                total: keys.all,
                 held_until: None,
                 cause: LossCause::Restart,
             }),
@@ -187,10 +203,15 @@ impl DataLossTracker {
             held = total.max(snapshot.count_loaded_keys().unwrap_or(0));
             as_replica = before.and_then(NodeSnapshot::count_keys).map_or(0, |(keys, _)| keys);
         }
-        let new_loss = possible_loss.and_then(|loss| {
-            let expired = count_expired(member, snapshot, loss.cause, last.as_ref());
-            loss.confirm(held.max(as_replica).saturating_add(expired), view.polled_at)
-        });
+
+        let mut new_loss = None;
+        let mut minor_loss = last.as_ref().and_then(|last| last.minor_loss);
+        if let Some(possible) = possible_loss {
+            let expired = count_expired(member, snapshot, possible.cause, last.as_ref());
+            let accounted = held.max(as_replica).saturating_add(expired);
+            new_loss = possible.confirm(accounted, view.polled_at);
+            minor_loss = possible.find_minor_loss(accounted, view.polled_at).or(minor_loss);
+        }
 
         let moved_in = last.as_ref().map_or(0, |last| last.count_moved_in(member, total));
         let open_loss = last.and_then(|last| last.loss);
@@ -211,6 +232,7 @@ impl DataLossTracker {
             moved_in,
             position: Position::from_member(member, view.polled_at),
             loss,
+            minor_loss,
             last_reply: LastReply::from_owner(view, member),
             keys,
             total,
@@ -285,7 +307,8 @@ impl SlotOwner {
             all: before.all.saturating_sub(moved),
             protected: before.protected.saturating_sub(moved),
         };
-        Some(PossibleLoss { keys, held_until: Some(self.replied_at), cause })
+        let total = self.total.saturating_sub(moved);
+        Some(PossibleLoss { keys, total, held_until: Some(self.replied_at), cause })
     }
 
     /// Estimates how many keys have moved to other shards with their slots since the last reply. The number of slots does not show that,

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::handovers::HandoverTracker;
 use super::slot_owners::{SlotOwnerTracker, Takeover};
+use crate::MAX_POLL_INTERVALS;
 use crate::per_node::PerNode;
 use rce_cluster::model::address::Address;
 use rce_cluster::model::cluster_nodes::{NodeId, Role};
@@ -106,7 +107,7 @@ impl TopologyTracker {
         interval: Duration,
     ) -> Topology {
         self.handovers.update(view);
-        let changes = self.add_view(view, last);
+        let changes = self.add_view(view, last, interval);
         self.confirm_handovers(view, interval);
 
         let is_complete = view.coverage.unassigned.is_empty();
@@ -141,7 +142,12 @@ impl TopologyTracker {
 
     /// Adds a view, and returns the topology changes since the previous one. The first view with nodes is the baseline, and has no
     /// changes.
-    fn add_view(&mut self, view: &ClusterView, last: Option<&ClusterView>) -> Vec<NodeChange> {
+    fn add_view(
+        &mut self,
+        view: &ClusterView,
+        last: Option<&ClusterView>,
+        interval: Duration,
+    ) -> Vec<NodeChange> {
         if view.node_tables.is_empty() {
             return Vec::new();
         }
@@ -154,7 +160,7 @@ impl TopologyTracker {
         }
 
         let known_failovers = self.failovers.len();
-        events.extend(self.detect_failovers(view, last));
+        events.extend(self.detect_failovers(view, last, interval));
         if self.is_outdated {
             self.is_outdated = false;
             self.failovers.truncate(known_failovers);
@@ -226,7 +232,16 @@ impl TopologyTracker {
     }
 
     /// Detects slots that a replica has taken over from its primary, or from a primary before that one.
-    fn detect_failovers(&mut self, view: &ClusterView, last: Option<&ClusterView>) -> Vec<NodeChange> {
+    fn detect_failovers(
+        &mut self,
+        view: &ClusterView,
+        last: Option<&ClusterView>,
+        interval: Duration,
+    ) -> Vec<NodeChange> {
+        let was_watching = last.is_some_and(|last| {
+            last.has_reply() && view.polled_at.duration_since(last.polled_at) <= interval * MAX_POLL_INTERVALS
+        });
+
         let mut events: Vec<NodeChange> = Vec::new();
         for takeover in self.slot_owners.update(view) {
             let Some(member) = view.member(takeover.new_owner) else { continue };
@@ -253,7 +268,11 @@ impl TopologyTracker {
                 awaited_node: may_be_handover.then_some(member.id),
             });
 
-            let change = TopologyChange::Failover { before: old_label, before_id: old_owner };
+            let has_failed =
+                view.member(old_owner).is_some_and(|old| old.is_failed) || gap_seconds >= view.node_timeout();
+            let is_unplanned = was_watching && has_failed && !may_be_handover;
+            let is_planned = is_unplanned.then_some(false);
+            let change = TopologyChange::Failover { before: old_label, before_id: old_owner, is_planned };
             events.push(NodeChange::new(member, change));
         }
         events

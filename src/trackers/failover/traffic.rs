@@ -194,7 +194,9 @@ impl TrafficTracker {
         change: &NodeChange,
         requests: &[NodeRequests],
     ) -> Option<WatchedFailover> {
-        let TopologyChange::Failover { before: old_label, before_id } = &change.change else { return None };
+        let TopologyChange::Failover { before: old_label, before_id, .. } = &change.change else {
+            return None;
+        };
         self.failovers.remove(before_id);
         self.nodes.remove(before_id)?;
         let (usual, _) = requests.get(view.index_of(change.id)?)?.usual?;

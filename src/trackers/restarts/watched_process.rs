@@ -164,6 +164,7 @@ impl WatchedProcess {
         view: &ClusterView,
         member: &Member,
         snapshot: &NodeSnapshot,
+        interval: Duration,
     ) -> Option<Restart> {
         let unseen = view.polled_at.seconds_since(self.last_seen.at);
         if snapshot.uptime_seconds().is_some_and(|uptime| uptime as f64 > unseen + MAX_OVERLAP) {
@@ -177,7 +178,11 @@ impl WatchedProcess {
         } else {
             self.find_sign()
         };
-        Some(Restart { label: Arc::clone(&member.label), sign, ..self.end(view, member) })
+
+        let uptime = Duration::from_secs(snapshot.uptime_seconds().unwrap_or(0));
+        let is_seen_late = uptime > interval * MAX_POLL_INTERVALS;
+        let started_at = is_seen_late.then(|| view.polled_at.minus(uptime).max(self.last_seen.at));
+        Some(Restart { label: Arc::clone(&member.label), sign, started_at, ..self.end(view, member) })
     }
 
     /// Describes the restart when a server with another node id replies at the address of this process. Returns `None` if that is
@@ -191,7 +196,15 @@ impl WatchedProcess {
         let node = member.id;
         let label = Arc::clone(&self.label);
         let last_seen = self.last_seen;
-        Restart { node, label, new_id: None, seen_at: view.polled_at, last_seen, sign: self.find_sign() }
+        Restart {
+            node,
+            label,
+            new_id: None,
+            seen_at: view.polled_at,
+            started_at: None,
+            last_seen,
+            sign: self.find_sign(),
+        }
     }
 
     /// Chooses the probable cause of the restart, from the last reply of the process or from the polls that it missed. A single missed poll

@@ -26,6 +26,7 @@ mod noise;
 mod one_message;
 mod outages;
 mod owners;
+mod pages;
 mod polls;
 mod reachability;
 mod released_state;

@@ -8,7 +8,7 @@ use common::hostile::{replies_with, strange_texts};
 use common::html_page::Page;
 use common::scenario::{Analyzer, analyze, analyze_second};
 use common::simulated_cluster::Cluster;
-use common::web::{ask, get, limits, now, result, start};
+use common::web::{ask, limits, now, result, start};
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::commands::CommandId;
 use rce_cluster::model::address::{Address, AddressTranslator};
@@ -332,7 +332,7 @@ fn start_page_lists_the_worst_cluster_first() {
     let page = Page::read(&status::render_start_page(&rows, &Default::default(), true));
 
     let order: Vec<&str> =
-        page.all("a").filter_map(|link| link.attribute("href").strip_prefix("/clusters/")).collect();
+        page.all("a").filter_map(|link| link.attribute("href").strip_prefix("./clusters/")).collect();
     assert_eq!(order, ["c", "b", "a", "d"]);
     assert!(section(&page, "verdict").contains("2 of 4 clusters need attention"));
 
@@ -411,7 +411,7 @@ fn page_of_a_fragmented_slot_map_stays_small() {
 }
 
 #[tokio::test]
-async fn every_link_on_a_page_works() {
+async fn every_link_on_a_page_works_below_a_prefix() {
     let server = start(&["a b/c", "<script>"], limits(), false).await;
     server.results[0].send_replace(Some(result("a b/c", now())));
 
@@ -424,7 +424,11 @@ async fn every_link_on_a_page_works() {
         assert!(answer.code == 200 || ready, "{path}: {}", answer.code);
 
         if answer.header("content-type") == Some("text/html; charset=utf-8") {
-            for link in Page::read(answer.text()).paths() {
+            let base = url::Url::parse(&format!("http://proxy.example/redis{path}")).unwrap();
+            for address in Page::read(answer.text()).addresses() {
+                let target = base.join(address).unwrap();
+                let link = target[..url::Position::AfterQuery].strip_prefix("http://proxy.example/redis");
+                let link = link.unwrap_or_else(|| panic!("{address} on {path} leaves the prefix")).to_owned();
                 let is_new = known.insert(link.clone());
                 if is_new {
                     next.insert(link);
@@ -466,39 +470,5 @@ async fn security_headers_forbid_foreign_content() {
         let zipped = ask(&server, "GET", path, &format!("{BROWSER_ACCEPT}Accept-Encoding: gzip\r\n")).await;
         assert_eq!(zipped.header("content-encoding"), Some("gzip"));
         assert!(!Page::read(&zipped.unzipped()).elements.is_empty(), "{path}");
-    }
-}
-
-#[tokio::test]
-async fn runbooks_are_pages_for_browsers_and_markdown_for_others() {
-    let server = start(&["a"], limits(), false).await;
-    for check in CHECKS {
-        let path = format!("/runbooks/{}", check.code);
-
-        let answer = get(&server, &path).await;
-        assert_eq!(answer.code, 200);
-        assert_eq!(answer.header("content-type"), Some("text/markdown; charset=utf-8"));
-        assert!(answer.text().starts_with(check.runbook.split("\n## Steps\n").next().unwrap()));
-
-        let html = ask(&server, "GET", &path, BROWSER_ACCEPT).await.text().to_owned();
-        let page = Page::read(&html);
-        assert_eq!(page.one("h1").text, check.code);
-        let headings: Vec<&str> = page.all("h2").map(|heading| &*heading.text).collect();
-        assert_eq!(
-            headings,
-            ["Symptoms", "Impact", "Diagnose", "Fix", "Common mistakes", "Steps"],
-            "{}",
-            check.code
-        );
-
-        // JSON names a situation by its anchor.
-        for situation in check.step_templates().lines().filter_map(|line| line.strip_prefix("### ")) {
-            assert!(html.contains(&format!("<h3 id=\"{situation}\">")), "{} {situation}", check.code);
-        }
-    }
-
-    for path in ["/runbooks/", "/runbooks/nothing", "/runbooks/../../etc/passwd", "/runbooks/split_brain.md"]
-    {
-        assert_eq!(get(&server, path).await.code, 404, "{path}");
     }
 }

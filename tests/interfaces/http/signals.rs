@@ -177,8 +177,9 @@ fn compare_all_views(result: &Arc<PollResult>) -> Json {
     assert_eq!(api::render_clusters(&[polled(result)])["clusters"][0]["signals"], json["signals"]);
 
     for shown in [list_texts(&page, "value"), list_texts(&read_list(&[polled(result)]), "reading")] {
-        let shown =
-            shown.into_iter().map(|text| (text != "unknown" && text != "no replicas").then_some(text));
+        // The age of a lag follows its bytes in parentheses.
+        let values = shown.iter().map(|text| text.split(" (").next().unwrap().to_owned());
+        let shown = values.map(|text| (text != "unknown" && text != "no replicas").then_some(text));
         assert_eq!(Vec::from_iter(shown), write_signals(&json["signals"]));
     }
 
@@ -317,7 +318,7 @@ fn history_keeps_the_worst_value_for_half_an_hour_and_has_gaps_where_nothing_is_
     assert_eq!(as_list(&ratios).iter().filter(|ratio| ratio.is_null()).count(), 4, "{ratios}");
     let worst = "Worst in 10 min: 16384 slots covered, FRAGMENTATION 1.25, LAG 0 B, GOSSIP 3.0/s.";
     assert!(render_brief(&soon, 200).contains(worst), "{}", render_brief(&soon, 200));
-    assert!(status::render_cluster_page(&polled(&soon)).contains("worst 1.25"));
+    assert!(status::render_cluster_page(&polled(&soon)).contains("highest 1.25"));
     assert_eq!(to_json(&later)["signal_history"]["fragmentation_ratio"], json!(vec![1.14; 120]));
 }
 
@@ -327,13 +328,14 @@ fn signal_with_a_finding_is_marked_and_a_stale_one_is_unknown() {
     let stale =
         ClusterStatus { now: result.view.polled_at.plus(Duration::from_secs(600)).into(), ..polled(&result) };
 
-    assert_eq!(list_texts(&read_list(&[polled(&result)]), "exceeded"), ["30.0 MB"]);
+    let marked = list_texts(&read_list(&[polled(&result)]), "exceeded");
+    assert!(matches!(&marked[..], [lag] if lag.starts_with("30.0 MB (")), "{marked:?}");
     assert_eq!(list_texts(&read_list(&[stale]), "reading"), ["unknown"; 4]);
     assert_eq!(list_texts(&Page::read(&status::render_cluster_page(&stale)), "value"), ["unknown"; 4]);
 }
 
 #[test]
-fn slot_map_and_matrix_are_folded_only_while_all_is_well() {
+fn slot_map_and_matrix_are_folded_unless_they_show_more_than_the_shards() {
     let healthy = || Cluster::healthy(3, 1);
     for (cluster, expected) in [
         (healthy(), [true, true]),
@@ -341,7 +343,9 @@ fn slot_map_and_matrix_are_folded_only_while_all_is_well() {
         (healthy().seen_from("m1", "r2", FailureFlag::Pfail), [true, false]),
         (healthy().forget("m1", "r2"), [true, false]),
         (healthy().hang("r1"), [true, false]),
-        (healthy().kill("m1").seen_by_all("m1", FailureFlag::Fail), [false, false]),
+        (healthy().kill("m1").seen_by_all("m1", FailureFlag::Fail), [true, true]),
+        (healthy().seen_by_all("r1", FailureFlag::Fail), [true, false]),
+        (healthy().unassign(0..=9), [false, true]),
     ] {
         let page = Page::read(&status::render_cluster_page(&polled(&analyze(&cluster).0)));
 
@@ -367,6 +371,6 @@ fn list_has_the_greatest_harm_first_among_equal_verdicts() {
 
     let page = read_list(&results.each_ref().map(|(name, result)| ClusterStatus { name, ..polled(result) }));
 
-    let order = page.all("a").filter_map(|link| link.attribute("href").strip_prefix("/clusters/"));
+    let order = page.all("a").filter_map(|link| link.attribute("href").strip_prefix("./clusters/"));
     assert_eq!(Vec::from_iter(order), ["all", "many", "few"]);
 }

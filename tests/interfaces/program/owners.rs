@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use common::exporter::Exporter;
-use common::html_page::Page;
+use common::html_page::{Page, to_path};
 
 /// An owner that is markup, and has the separators of a URL.
 const ODD: &str = "<b>R&D</b> \"x\"+#1";
@@ -27,7 +27,7 @@ fn get_page(exporter: &Exporter, path: &str) -> Page {
 
 /// The names of the clusters that a page lists, without separators.
 fn list_clusters(page: &Page) -> String {
-    page.all("a").filter_map(|link| link.attribute("href").strip_prefix("/clusters/")).collect()
+    page.all("a").filter_map(|link| link.attribute("href").strip_prefix("./clusters/")).collect()
 }
 
 #[test]
@@ -64,7 +64,7 @@ fn start_page_filters_by_owner_and_environment() {
 
     let page = get_page(&exporter, "/");
     let link = page.all("a").find(|link| link.text == ODD).unwrap();
-    assert_eq!(list_clusters(&get_page(&exporter, link.attribute("href"))), "b");
+    assert_eq!(list_clusters(&get_page(&exporter, &to_path(link.attribute("href")))), "b");
 
     let empty = exporter.get("/?owner=%3Cscript%3E", "").unwrap().body;
     assert!(empty.contains("No cluster matches the filter"), "{empty}");

@@ -30,7 +30,8 @@ fn finding_is_resolved_only_for_the_node_that_has_returned() {
     site.poll(&fail_nodes(healthy, &["r1"]), 2);
     site.open(CLUSTER_PAGE);
 
-    let events = site.browser.text("#events");
+    site.browser.click("#finding-events summary");
+    let events = site.browser.text("#finding-events");
     assert_contains(&events, "node_unreachable replaced by node_failed after 10 s: 10.0.0.4:6379\n");
     assert_contains(&events, "node_unreachable resolved after 10 s: 10.0.0.5:6379\n");
     for line in events.lines().filter(|line| line.contains("resolved")) {
@@ -82,10 +83,12 @@ fn lost_data_has_its_end_on_the_page_and_in_the_runbook() {
     site.audit("data-lost", "body");
 
     site.open("/runbooks/data_lost");
+    site.browser.click("summary");
     assert_contains(&site.browser.text("main"), ending);
 
     // Such a finding can also end by its age, so its end is no proof of a repair.
     site.poll(&restarted(600), 2);
-    site.open(CLUSTER_PAGE);
-    assert_contains(&site.browser.text("#events"), "data_lost no longer reported");
+    site.open("/clusters/orders/events");
+    site.audit("all-events", "body");
+    assert_contains(&site.browser.text("#findings"), "data_lost no longer reported");
 }

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::site::{CLUSTER_PAGE, Site, assert_contains};
+use super::site::{CLUSTER_PAGE, Site, assert_contains, fail_nodes};
 use super::watched_keys::{build_group, build_list, build_stream, poll_keys};
 use common::simulated_cluster::Cluster;
 use rce_cluster::model::address::Address;
@@ -57,6 +57,26 @@ fn names_break_only_between_their_words_on_a_phone() {
 }
 
 #[test]
+fn dead_shard_on_a_phone_has_a_menu_and_whole_flags() {
+    let Some(mut site) = Site::start() else { return };
+    site.poll(&Cluster::healthy(3, 1), 2);
+    site.poll(&fail_nodes(Cluster::healthy(3, 1), &["m1", "r1"]), 12);
+    site.use_phone();
+    site.open(CLUSTER_PAGE);
+
+    let flags = "[...document.querySelectorAll('.command code span')].filter((it) => it.checkVisibility())";
+    assert_contains(&site.browser.eval(&format!("{flags}.map((it) => it.innerText)")).to_string(), "--seed");
+    assert_eq!(site.browser.eval(&format!("{flags}.filter((it) => it.offsetHeight > 30).length")), 0);
+    assert_eq!(site.list_texts(".legend, #finding-events ol, .map, .matrix"), [""; 0]);
+    assert!(site.browser.eval("document.body.scrollHeight").as_u64().unwrap() < 6 * 844);
+
+    assert_eq!(site.list_texts("#menu a"), ["Steps", "Shards", "Load", "Incidents", "Changes"]);
+    site.browser.click("#menu a[href='#load']");
+    site.browser.until("the load is at the top", "Math.abs(load.getBoundingClientRect().top) < 50");
+    site.audit("dead-shard", "body");
+}
+
+#[test]
 fn no_runbook_scrolls_sideways_on_a_phone() {
     let Some(site) = Site::start() else { return };
     site.use_phone();
@@ -80,9 +100,7 @@ fn no_runbook_scrolls_sideways_on_a_phone() {
 fn wrong_address_gets_a_page_that_leads_to_the_clusters() {
     let Some(site) = Site::start() else { return };
 
-    for path in
-        ["/clusters/order", "/clusters/orders/", "/clusters/orders/incidents/7", "/runbooks/x", "/status"]
-    {
+    for path in ["/clusters/order", "/clusters/orders/incidents/7", "/runbooks/x", "/status"] {
         site.open(path);
 
         assert_eq!(site.browser.text("h1"), "Page not found", "{path}");

@@ -3,6 +3,7 @@
 mod endings;
 mod layout;
 mod load;
+mod proxy;
 mod refresh;
 mod site;
 mod watched_keys;

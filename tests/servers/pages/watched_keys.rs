@@ -54,6 +54,8 @@ fn stuck_group_and_group_with_unknown_lag_come_before_healthy_groups() {
     assert_eq!(groups[..3], ["group stuck", "group moved", "group fine-5"]);
     assert_eq!(site.list_texts("#keys td .bad"), lines[..1]);
     assert_eq!(site.list_texts("#keys td .doubt"), lines[1..2]);
+    assert_eq!(site.list_texts("#verdict a[href='#keys']"), ["1 watched key needs attention"]);
+    assert_eq!(site.browser.eval("document.querySelector('#keys').nextElementSibling.id"), "shards");
     site.audit("groups", "#keys");
 }
 

@@ -1,7 +1,7 @@
 //! The status pages in a real browser, for a real cluster: findings are visible, links work, commands can be copied; by
 //! mouse and keyboard, in light and dark, on a phone, and without JavaScript.
 //!
-//! `SCREENSHOTS=1` renews the screenshots in docs/images; `SCREENSHOTS=all` adds every size and colour scheme.
+//! `SCREENSHOTS=1` renews the screenshots in docs/images.
 
 use std::path::Path;
 
@@ -46,16 +46,13 @@ impl BrowserTest {
         self.browser.until("a refresh", &format!("{text} !== window.old"));
     }
 
-    /// Audits the open page in both colour schemes and in both sizes. With `SCREENSHOTS=all`, it also saves a screenshot of each.
+    /// Audits the open page in both colour schemes and in both sizes.
     fn audit(&self, name: &str) {
         for ((width, height), size) in [(DESKTOP, ""), (PHONE, "-phone")] {
             for (dark, scheme) in [(false, ""), (true, "-dark")] {
                 let name = format!("{name}{size}{scheme}");
                 self.browser.set_window(width, height, dark);
                 self.browser.assert_no_problems(&name);
-                if screenshots() == "all" {
-                    self.save_screenshot(&name, "body", "footer + *");
-                }
             }
         }
         self.browser.set_window(DESKTOP.0, DESKTOP.1, false);
@@ -63,16 +60,11 @@ impl BrowserTest {
 
     /// Saves a screenshot from the top of the first element to the top of the second, if `SCREENSHOTS` is set.
     fn save_screenshot(&self, name: &str, from: &str, to: &str) {
-        if !screenshots().is_empty() {
+        if std::env::var_os("SCREENSHOTS").is_some() {
             let file = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("docs/images/{name}.webp"));
             std::fs::write(file, self.browser.take_screenshot(from, to, MAX_HEIGHT)).expect("written");
         }
     }
-}
-
-/// Which screenshots to save: `1` for those in the documentation, `all` for all, empty for none.
-fn screenshots() -> String {
-    std::env::var("SCREENSHOTS").unwrap_or_default()
 }
 
 #[test]
@@ -122,7 +114,7 @@ fn check_healthy_cluster(stage: &BrowserTest) {
         "document.querySelector('tbody tr').innerText.includes('archive')",
     );
 
-    browser.click("a[href='/clusters/orders']");
+    browser.click("a[href='./clusters/orders']");
     browser.until(
         "the cluster's page",
         "location.pathname === '/clusters/orders' && document.querySelector('#verdict.ok')",
@@ -243,7 +235,6 @@ fn check_split_brain(stage: &BrowserTest, cluster: &Cluster, bus: &BusRelays) {
     browser.open(&format!("http://{}/clusters/orders", without_file.address));
     stage.wait_for_finding("split_brain");
     assert!(!browser.text("#findings").contains("--config.file"), "{}", browser.text("#findings"));
-    stage.save_screenshot("page-split-brain-phone", "body", "#check-split_brain li + li");
     browser.set_window(DESKTOP.0, DESKTOP.1, false);
     stage.save_screenshot("page-split-brain", "body", "#check-split_brain + *, #shards");
     stage.save_screenshot("page-split-brain-views", "#slots", "#load");

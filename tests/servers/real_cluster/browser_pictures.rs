@@ -12,9 +12,9 @@ use common::simulated_cluster::Cluster;
 use common::working_cluster::{MB, add_lag, poll_until, simulate_work};
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::cluster_nodes::FailureFlag;
-use rce_output::status::{ClusterStatus, render_cluster_page};
+use rce_output::status::{ClusterStatus, render_cluster_page, render_incident_page};
 
-/// The suffix of a picture, and the width and height of its window.
+/// The suffix of a window's name, and its width and height.
 const WINDOWS: [(&str, u32, u32); 2] = [("", 1200, 900), ("-phone", 390, 844)];
 
 /// Greatest height of a picture.
@@ -30,15 +30,18 @@ fn lose_third_shard(mut cluster: Cluster) -> Cluster {
     cluster
 }
 
-/// Shows a result in place of the open page.
-fn show(browser: &Browser, result: &PollResult) {
-    let status = ClusterStatus {
+fn to_status(result: &PollResult) -> ClusterStatus<'_> {
+    ClusterStatus {
         name: "orders",
         labels: &result.labels,
         result: Some(result),
         now: result.view.polled_at.into(),
-    };
-    let html = serde_json::json!(render_cluster_page(&status));
+    }
+}
+
+/// Shows a page in place of the open one.
+fn show(browser: &Browser, html: &str) {
+    let html = serde_json::json!(html);
     browser.eval(&format!(
         "document.body.replaceWith(new DOMParser().parseFromString({html}, 'text/html').body)"
     ));
@@ -49,10 +52,14 @@ fn find_bottom(browser: &Browser, selector: &str) -> f64 {
     browser.eval(&bottom).as_f64().expect(selector)
 }
 
-fn save_picture(browser: &Browser, name: &str) {
+/// Saves the page on a desktop, up to the element `end`, if `SCREENSHOTS` is set.
+fn save_picture(browser: &Browser, name: &str, end: &str) {
     if std::env::var_os("SCREENSHOTS").is_some() {
+        let (_, width, height) = WINDOWS[0];
+        browser.set_window(width, height, false);
+
         let file = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("docs/images/page-{name}.webp"));
-        std::fs::write(file, browser.take_screenshot("body", "#load", MAX_HEIGHT)).expect("written");
+        std::fs::write(file, browser.take_screenshot("body", end, MAX_HEIGHT)).expect("written");
     }
 }
 
@@ -74,18 +81,41 @@ fn first_screen_has_the_four_signals_or_the_first_command_of_a_p1() {
     ];
 
     for (name, verdict, on_first_screen, result) in situations {
-        show(&browser, &result);
+        show(&browser, &render_cluster_page(&to_status(&result)));
+        if name == "healthy" {
+            save_picture(&browser, name, "#incidents");
+        }
         assert_eq!(browser.text("#verdict .badge"), verdict, "{}", browser.text("#verdict"));
 
         for (size, width, height) in WINDOWS {
             for (is_dark, scheme) in [(false, ""), (true, "-dark")] {
                 let name = format!("{name}{size}{scheme}");
                 browser.set_window(width, height, is_dark);
-                save_picture(&browser, &name);
 
                 browser.assert_no_problems(&name);
                 assert!(find_bottom(&browser, on_first_screen) < height.into(), "{name}");
             }
         }
+    }
+}
+
+#[test]
+fn record_of_an_outage_has_its_cost_on_the_first_screen() {
+    let Some(browser) = Browser::start() else { return };
+    let exporter = Exporter::start(&[&format!("127.0.0.1:{}", free_port())]);
+    browser.open(&format!("http://{}/runbooks", exporter.address));
+    let result = poll_until(360, 5, |second| match second {
+        120..230 => lose_third_shard(simulate_work(3, second)),
+        _ => simulate_work(3, second),
+    });
+
+    show(&browser, &render_incident_page(&to_status(&result), &result.incidents[0]));
+    save_picture(&browser, "incident", "#markdown");
+
+    assert!(browser.text("#verdict").contains("commands failed"), "{}", browser.text("#verdict"));
+    for (size, width, height) in WINDOWS {
+        browser.set_window(width, height, false);
+        browser.assert_no_problems(&format!("incident{size}"));
+        assert!(find_bottom(&browser, "#verdict") < height.into(), "{size}");
     }
 }

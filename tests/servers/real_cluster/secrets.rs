@@ -156,6 +156,7 @@ impl AuthenticatedClient<'_> {
         for (route, path, witness) in [
             ("/", "/", CLUSTER),
             ("/clusters/{name}", "/clusters/e2e", CLUSTER),
+            ("/clusters/{name}/events", "/clusters/e2e/events", CLUSTER),
             ("/clusters/{name}/incidents/{id}", "/clusters/e2e/incidents/1", "404"),
             ("/runbooks", "/runbooks", "quorum_lost"),
             ("/runbooks/{check}", "/runbooks/quorum_lost", "quorum_lost"),

@@ -8,6 +8,7 @@ use super::stall::Stall;
 use super::{Event, NodeChange, TopologyChange};
 use crate::model::formats::{format_seconds, join_first};
 use crate::model::plural::format_count;
+use crate::model::setting_values::format_setting_value;
 
 /// Maximum number of nodes or subjects that one line names.
 pub const MAX_NAMED: usize = 4;
@@ -21,13 +22,20 @@ pub enum Part {
     Name(String),
     /// Text that contains names.
     Quoted(String),
+    /// Further sentences, which a short list leaves out.
+    Details(String),
 }
 
 pub struct Phrase(pub Vec<Part>);
 
 impl fmt::Display for Phrase {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for Part::Words(text) | Part::Keyword(text) | Part::Name(text) | Part::Quoted(text) in &self.0 {
+        for part in &self.0 {
+            let (Part::Words(text)
+            | Part::Keyword(text)
+            | Part::Name(text)
+            | Part::Quoted(text)
+            | Part::Details(text)) = part;
             f.write_str(text)?;
         }
         Ok(())
@@ -53,7 +61,11 @@ impl Event {
             }
             Self::KeysEvicted(eviction) => titled("mass eviction", eviction.describe()),
             Self::NodeStalled(stall) => titled("stall", stall.describe()),
-            Self::NodeRestarted(restart) => titled("restart", restart.describe()),
+            Self::NodeRestarted(restart) => {
+                let mut parts = titled("restart", restart.describe());
+                parts.push(Part::Details(restart.describe_memory()));
+                parts
+            }
             Self::FindingOpened { .. } | Self::FindingClosed { .. } => return None,
         }))
     }
@@ -74,9 +86,11 @@ impl Event {
 }
 
 fn describe_setting_change(change: &SettingEvent) -> Vec<Part> {
-    let show = |value: &str| name(if value.is_empty() { "\"\"" } else { value });
-    let before = show(&change.before);
-    let now = show(&change.now);
+    let values = [&*change.before, &*change.now];
+    let [before, now] = values.map(|value| match value {
+        "" => name("\"\""),
+        value => Part::Name(format_setting_value(&change.setting, value, &values)),
+    });
     let nodes = Part::Quoted(join_first(&change.nodes, MAX_NAMED));
     vec![keyword(&change.setting), words(" changed from "), before, words(" to "), now, words(" on "), nodes]
 }
@@ -97,8 +111,13 @@ fn describe_topology_change(event: &NodeChange, cause: Option<&Stall>) -> Vec<Pa
             let text = "is in the cluster that the seeds now point to; previously polled: the cluster of ";
             parts.extend([words(text), name(before)]);
         }
-        TopologyChange::Failover { before, .. } => {
-            parts.extend([keyword("failover"), words(": replaced "), name(before), words(" as primary")]);
+        TopologyChange::Failover { before, is_planned, .. } => {
+            let kind = match is_planned {
+                Some(true) => "planned failover",
+                Some(false) => "unplanned failover",
+                None => "failover",
+            };
+            parts.extend([keyword(kind), words(": replaced "), name(before), words(" as primary")]);
         }
     }
 

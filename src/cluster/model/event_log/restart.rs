@@ -69,6 +69,9 @@ pub struct Restart {
     pub new_id: Option<NodeId>,
     /// Time of the first poll that showed the new process.
     pub seen_at: MonotonicTime,
+    /// The start of the new process by its uptime. It is set only if the exporter has missed that start by several polls.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub started_at: Option<MonotonicTime>,
     pub last_seen: LastSeen,
     pub sign: Option<RestartSign>,
 }
@@ -125,6 +128,6 @@ impl Restart {
     /// Describes the restart for the list of events.
     pub(crate) fn describe(&self) -> String {
         let id = if self.new_id.is_some() { " with a new id" } else { "" };
-        format!("{} restarted{id}{}.{}", self.label, self.describe_cause(), self.describe_memory())
+        format!("{} restarted{id}{}.", self.label, self.describe_cause())
     }
 }

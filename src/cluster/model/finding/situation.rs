@@ -49,6 +49,9 @@ pub const REPLICA_HAS_OLD_KEYS: &str = "replica_has_old_keys";
 /// The situation in which a replica has the keys of a failed or emptied primary.
 pub const REPLICA_HAS_THE_KEYS: &str = "replica_has_the_keys";
 
+/// The situation in which no running node has the keys that a shard has lost.
+pub const ONLY_FILES_HAVE_THE_KEYS: &str = "only_files_have_the_keys";
+
 /// The situation in which a node refuses writes because it cannot save.
 pub const SAVING_FAILS: &str = "saving_fails";
 

@@ -119,7 +119,7 @@ fn build_finding(context: &Context<'_>, owner: &Member, loss: &DataLoss) -> Find
             format!("{member} does not reply and may still have them. Do not let it sync"),
         ),
         None => (
-            "only_files_have_the_keys",
+            situation::ONLY_FILES_HAVE_THE_KEYS,
             "No other node of the shard has them, only files or a backup".to_owned(),
         ),
     };

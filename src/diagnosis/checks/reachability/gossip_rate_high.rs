@@ -10,13 +10,17 @@ mod causes;
 mod publish;
 mod regular_pings;
 
+use std::time::Duration;
+
 use crate::checks::prelude::*;
 use publish::{PublishLoad, describe_cure};
 use rce_cluster::model::check_limits::Limits;
 use rce_cluster::model::formats::{format_byte_rate, format_number};
 use rce_cluster::model::node_snapshot::ClusterInfo;
+use rce_cluster::model::time::MonotonicTime;
 use rce_trackers::bus_counters::BusCounter;
 use rce_trackers::counter_rates::Counter;
+use rce_trackers::migrations::Reshard;
 
 pub(in crate::checks) use publish::note_publish_load;
 pub(in crate::checks) use regular_pings::note_regular_pings;
@@ -50,12 +54,11 @@ pub static CHECK: Check = check! {
 const RATE_SECONDS: f64 = 65.0;
 
 /// Whether a node gave or received slots in the time that its rate covers.
-fn has_moved_slots(context: &Context<'_>, node: Node<'_>) -> bool {
-    let window = RATE_SECONDS + context.interval.as_secs_f64();
-    context.history.transfers.reshards.iter().any(|reshard| {
-        context.view.polled_at.seconds_since(reshard.progressed_at) <= window
-            && reshard.involves(&node.member.label)
-    })
+pub fn has_moved_slots(label: &str, reshards: &[Reshard], now: MonotonicTime, interval: Duration) -> bool {
+    let window = RATE_SECONDS + interval.as_secs_f64();
+    reshards
+        .iter()
+        .any(|reshard| now.seconds_since(reshard.progressed_at) <= window && reshard.involves(label))
 }
 
 /// Computes the messages per second above which the check fires, if a healthy node sends at most `bound`. The limit is `bound` times
@@ -136,7 +139,8 @@ fn measure_pings_to_failed_peers(context: &Context<'_>, node: Node<'_>, rate: f6
 
 /// Returns why a message rate above the limit may be harmless: a reshard, or an unknown node timeout. The result is unknown then.
 fn find_excuse(context: &Context<'_>, node: Node<'_>, rate: f64) -> Option<String> {
-    if has_moved_slots(context, node) {
+    let reshards = &context.history.transfers.reshards;
+    if has_moved_slots(&node.member.label, reshards, context.view.polled_at, context.interval) {
         return Some(format!("{node} takes part in a reshard, which may explain its bus messages"));
     }
 

@@ -109,7 +109,7 @@ fn evaluate_shard(context: &Context<'_>, shard: &Arc<str>, recent: &[&FullSyncs]
     let full_syncs = format_count(unexplained, "full sync");
     let primary = context.replying_primaries().find(|node| node.member.shard == *shard);
     let source =
-        primary.map_or_else(|| format!("shard {shard}"), |primary| format!("the shard of {primary}"));
+        primary.map_or_else(|| format!("shard {shard:.8}"), |primary| format!("the shard of {primary}"));
     let headline = format!("{full_syncs} of {source} within {}.", format_seconds(window));
 
     let mut finding = Finding::new(Subject::shard(shard), headline)

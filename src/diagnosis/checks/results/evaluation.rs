@@ -6,7 +6,8 @@ use std::time::Duration;
 use crate::checks::data_loss::with_unsaved_nodes;
 use crate::checks::framework::{denied_settings, source};
 use crate::checks::membership::has_dissolved;
-use crate::checks::{CHECKS, Check, CheckSettings, Context, RequiredReplies};
+use crate::checks::{CHECKS, CLUSTER_UNREACHABLE, Check, CheckSettings, Context, RequiredReplies};
+use rce_cluster::model::finding::situation::ONLY_FILES_HAVE_THE_KEYS;
 use rce_cluster::model::finding::{CheckState, Severity};
 use rce_trackers::previous_poll::PreviousPoll;
 
@@ -31,13 +32,16 @@ impl CheckResult {
         (self.severity, !self.check.hurts_clients)
     }
 
-    /// The sort key for showing results. Within a `rank`, results about the last copy of some keys come first, and then results about a
-    /// group of nodes.
+    /// The sort key for showing results. Within a `rank`, an unreachable cluster comes first, because all other findings are then from
+    /// earlier polls. It is followed by results about the last copy of some keys, and then by results about a group of nodes. Keys that only
+    /// files have can wait.
     pub fn position(&self) -> impl Ord + use<> {
         let findings = self.state.findings();
-        let is_guard =
-            findings.iter().any(|it| it.guards_last_copy && (it.group.is_none() || it.carries_group));
-        (self.rank(), !is_guard, !findings.iter().any(|finding| finding.carries_group))
+        let mut guards =
+            findings.iter().filter(|it| it.guards_last_copy && it.situation != ONLY_FILES_HAVE_THE_KEYS);
+        let is_guard = guards.any(|it| it.group.is_none() || it.carries_group);
+        let is_group = findings.iter().any(|finding| finding.carries_group);
+        (self.rank(), !self.check.is(&CLUSTER_UNREACHABLE), !is_guard, !is_group)
     }
 }
 

@@ -27,6 +27,7 @@ use crate::checks::prelude::*;
 use rce_cluster::commands::CommandId;
 use rce_cluster::model::formats::join_first;
 use rce_cluster::model::service::SELF_HOSTED;
+use rce_cluster::model::setting_values::format_setting_value;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "config_drift",
@@ -204,7 +205,7 @@ fn build_finding(
     let mut differences = Vec::new();
     let mut evidence = Vec::new();
     for (name, values) in drifted {
-        let (text, nodes) = describe_values(values);
+        let (text, nodes) = describe_values(name, values);
         differences.push(format!("{name} ({text})"));
         evidence.push((name, nodes));
     }
@@ -227,15 +228,17 @@ fn normalize(value: &str) -> String {
     value.replace("replica ", "slave ")
 }
 
-/// Describes which nodes have which value: as a text, and as evidence.
-pub(super) fn describe_values(values: &NodesByValue<'_>) -> (String, EvidenceValue) {
+/// Describes which nodes have which value of a setting: as a text, and as evidence.
+pub(super) fn describe_values(setting: &str, values: &NodesByValue<'_>) -> (String, EvidenceValue) {
+    let all = values.keys().map(String::as_str).collect_vec();
     let mut texts = Vec::new();
     let mut evidence = Vec::new();
     for (value, nodes) in values {
         let value = if value.is_empty() { "nothing" } else { value };
+        let shown = format_setting_value(setting, value, &all);
         texts.push(match &nodes[..] {
-            [node] => format!("{value} on {node}"),
-            _ => format!("{value} on {} nodes", nodes.len()),
+            [node] => format!("{shown} on {node}"),
+            _ => format!("{shown} on {} nodes", nodes.len()),
         });
         evidence.push((value, EvidenceValue::list(nodes)));
     }

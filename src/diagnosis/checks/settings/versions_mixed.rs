@@ -34,7 +34,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 }
 
 fn build_finding(versions: &BTreeMap<String, Vec<Node<'_>>>) -> Finding {
-    let (counts, evidence) = super::config_drift::describe_values(versions);
+    let (counts, evidence) = super::config_drift::describe_values("version", versions);
     let headline = format!("{} server versions in one cluster.", versions.len());
     let details = format!("Found: {counts}.");
     let products: BTreeSet<&str> = versions.keys().filter_map(|version| version.split(' ').next()).collect();

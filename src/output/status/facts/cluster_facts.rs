@@ -102,6 +102,13 @@ impl<'a> ClusterFacts<'a> {
         chosen
     }
 
+    /// Chooses only the first shards with a problem.
+    pub(in crate::status) fn choose_shards_with_problems(&self) -> ChosenShards<'_> {
+        let problems = self.shards.iter().filter(|shard| shard.has_problem()).count();
+        let (shown, hidden) = self.shards.split_at(problems.min(MAX_PROBLEM_SHARDS));
+        ChosenShards { shown: shown.iter().collect(), hidden: hidden.iter().collect() }
+    }
+
     pub(in crate::status) fn choose_all_shards(&self) -> ChosenShards<'_> {
         ChosenShards { shown: self.shards.iter().collect(), hidden: Vec::new() }
     }

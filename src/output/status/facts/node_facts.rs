@@ -18,8 +18,6 @@ pub(in crate::status) fn node_label(view: &ClusterView, id: NodeId) -> String {
 /// Facts about one node; `None` where the node did not report them.
 #[derive(Clone, Copy)]
 pub(in crate::status) struct NodeFacts<'a> {
-    /// The index of the node in the members of the view.
-    pub(in crate::status) index: usize,
     pub(in crate::status) member: &'a Member,
     /// The name of the node's pod or host.
     pub(in crate::status) host_name: Option<&'a str>,
@@ -66,7 +64,6 @@ impl<'a> NodeFacts<'a> {
         let snapshot = member.snapshot.as_deref();
 
         Self {
-            index,
             member,
             host_name: view.host_name(member),
             primary: member.primary.and_then(|id| view.member(id)),

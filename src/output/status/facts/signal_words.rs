@@ -36,7 +36,7 @@ pub(in crate::status) fn format_signal_value(signal: Signal, value: f64) -> Stri
 /// Writes the limit of a signal, such as `10.0 MB or 30 s`; `None` if the signal is unknown or has no limit.
 pub(in crate::status) fn format_limit(signals: &Signals, signal: Signal) -> Option<String> {
     Some(match signal {
-        Signal::Coverage => signals.coverage.map(|_| "0 uncovered".to_owned())?,
+        Signal::Coverage => return None,
         Signal::Lag => {
             let lag = signals.lag?;
             format!("{} or {}", format_bytes(lag.limit_bytes?), format_seconds(lag.limit_seconds))

@@ -4,6 +4,7 @@ use super::impact::current_impacts;
 use super::verdict::Verdict;
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::finding::Severity;
+use rce_diagnosis::checks::CLUSTER_UNREACHABLE;
 
 /// How urgent a cluster is. The fields are compared in their order, and a greater value is more urgent.
 #[derive(Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -23,6 +24,12 @@ impl Urgency {
         if verdict == Verdict::Ok {
             return urgency;
         }
+        // No node shows an impact then, but all of the service may be gone.
+        if result
+            .is_some_and(|result| result.problems.list_findings_of(&CLUSTER_UNREACHABLE).next().is_some())
+        {
+            return Self { harmed_percent: 100, harmed_per_second: u64::MAX, ..urgency };
+        }
         let Some(impacts) = result.and_then(current_impacts) else {
             return Self {
                 is_harm_unknown: matches!(verdict, Verdict::Unknown | Verdict::Firing(Severity::P1)),
@@ -36,6 +43,7 @@ impl Urgency {
             urgency.harmed_per_second +=
                 u64::from(impact.commands.map_or(0, |commands| commands.per_second as u32));
         }
+        urgency.harmed_percent = urgency.harmed_percent.min(100);
         urgency
     }
 }

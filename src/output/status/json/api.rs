@@ -226,6 +226,7 @@ fn restart_to_json(restart: &Restart, now: Now) -> Json {
         "node": &*restart.label,
         "node_id": restart.node.to_string(),
         "new_node_id": restart.new_id.map(|id| id.to_string()),
+        "started_at": restart.started_at.map(|at| now.to_wall_time(at).as_seconds()),
         "last_seen_at": now.to_wall_time(restart.last_seen.at).as_seconds(),
         "uptime_seconds": restart.last_seen.uptime,
         "memory_bytes": restart.last_seen.memory,

@@ -1,4 +1,4 @@
-//! The page of one cluster: verdict, signals, findings with their steps, shards, and then slots, load, incidents and events.
+//! The page of one cluster: verdict, signals, findings with their steps, shards, and then slots, load, incidents and changes.
 
 use maud::{Markup, html};
 
@@ -17,7 +17,6 @@ use crate::status::facts::{check_results, impact, open_migrations};
 use rce_analysis::poll_result::PollResult;
 use rce_analysis::signals::Signals;
 use rce_cluster::model::formats::{format_seconds, format_short_percent};
-use rce_cluster::model::plural::format_count;
 use rce_cluster::model::service::SELF_HOSTED;
 use rce_diagnosis::problems::OpenFinding;
 
@@ -38,6 +37,7 @@ pub fn render_cluster_page(status: &ClusterStatus<'_>) -> String {
     let refresh = Some(status.refresh_seconds().unwrap_or(1.0));
     Page {
         title: &title,
+        depth: 1,
         verdict: Some(verdict),
         breadcrumb: Some(status.name),
         refresh_seconds: refresh,
@@ -51,29 +51,62 @@ fn render_content(status: &ClusterStatus<'_>, result: &PollResult) -> Markup {
     let shards = group_by_shard(&result.view);
     let facts = ClusterFacts::new(result);
     let headline = Headline::new(result);
+    let urgent_keys = watched_keys::describe_urgent_keys(&result.view);
+
+    let findings = findings::render_section(&headline, result, &api, status.now);
+    let keys = watched_keys::render_section(&result.view);
+    let nodes = shards::render_section(result, &facts, status.verdict());
+    let load = shard_load::render_section(result, &shards, &api, status.now);
+    let incidents = incidents::render_section(status, result);
+    let events = events::render_section(status, result);
+    let menu = render_menu(&[
+        ("findings", "Steps", &findings),
+        ("shards", "Shards", &nodes),
+        ("load", "Load", &load),
+        ("keys", "Keys", &keys),
+        ("incidents", "Incidents", &incidents),
+        ("events", "Changes", &events),
+    ]);
 
     html! {
-        (render_verdict(status, result, &headline))
+        (render_verdict(status, result, &headline, urgent_keys.as_deref()))
+        (menu)
         (signals::render_section(result, &facts, status.is_stale()))
         (render_overview(result, &facts.signals, status))
-        (findings::render_section(&headline, result, &api, status.now))
-        (incidents::render_remaining_steps(status))
+        (findings)
+        (incidents::render_remaining_steps(status, result))
+        @if urgent_keys.is_some() { (keys) }
         (migrations::render_section(result))
-        (shards::render_section(result, &facts))
+        (nodes)
         (slot_map::render_section(result, &shards))
         (reachability_matrix::render_section(&result.view))
-        (shard_load::render_section(result, &shards, &api, status.now))
-        (watched_keys::render_section(&result.view))
-        (incidents::render_section(status))
-        (events::render_section(result, &api, status.now))
+        (load)
+        @if urgent_keys.is_none() { (keys) }
+        (incidents)
+        (events)
         (render_notes(result))
         (render_checks_without_result("unknown", "Checks with unknown result", check_results::unknown_checks(result)))
         (render_checks_without_result("not-applicable", "Checks that do not apply here", check_results::not_applicable_checks(result)))
     }
 }
 
-fn render_verdict(status: &ClusterStatus<'_>, result: &PollResult, headline: &Headline<'_>) -> Markup {
-    let others = headline.count_others(result);
+/// Renders a link to each section that the page has. A section is given by its HTML id, its name and its content.
+fn render_menu(sections: &[(&str, &str, &Markup)]) -> Markup {
+    html! {
+        nav #menu aria-label="Sections" {
+            @for (id, name, content) in sections {
+                @if !content.0.is_empty() { a href={ "#" (id) } { (name) } }
+            }
+        }
+    }
+}
+
+fn render_verdict(
+    status: &ClusterStatus<'_>,
+    result: &PollResult,
+    headline: &Headline<'_>,
+    urgent_keys: Option<&str>,
+) -> Markup {
     let verdict = status.verdict();
     let impact = if status.is_stale() { None } else { impact::format_impact(result) };
 
@@ -96,8 +129,9 @@ fn render_verdict(status: &ClusterStatus<'_>, result: &PollResult, headline: &He
             } @else if let Some(reshard) = open_migrations::format_running_reshard(result) {
                 p { bdi { (truncate(&reshard)) } }
             }
+            @if let Some(others) = headline.name_others(result) { p.quiet { a href="#findings" { (others) } } }
+            @if let Some(keys) = urgent_keys { p { a.bad href="#keys" { (keys) } } }
             (incidents::render_last(status))
-            @if others > 0 { p.quiet { a href="#findings" { (format_count(others, "other finding")) } } }
         }
     }
 }

@@ -1,59 +1,202 @@
-//! Section "Events" of a cluster's page: topology changes, changed settings, and findings that began or ended. The events of one operation
-//! are one line; the JSON API has each of them.
+//! The events of a cluster: section "Changes" of its page, and a page with all of them. Changes, such as failovers, restarts and settings,
+//! stand apart from the findings that began or ended. The events of one operation are one line; the JSON API has each of them.
 
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 
 use maud::{Markup, html};
 
-use super::html::{render_badge, render_name, render_time_ago, truncate};
+use super::html::{Page, render_badge, render_clock_time, render_name, shorten_id, truncate};
+use crate::status::ClusterStatus;
+use crate::status::facts::paths::encode_path_segment;
 use crate::status::facts::verdict::Verdict;
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::event_log::phrase::{MAX_NAMED, Part};
 use rce_cluster::model::event_log::setting_event::SettingEvent;
-use rce_cluster::model::event_log::{CloseReason, Event, EventLog, LoggedEvent, REPORTING_SECONDS};
-use rce_cluster::model::finding::Severity;
-use rce_cluster::model::formats::{format_seconds, join_first};
+use rce_cluster::model::event_log::{
+    CloseReason, Event, EventLog, LoggedEvent, NodeChange, REPORTING_SECONDS, TopologyChange,
+};
+use rce_cluster::model::finding::{Severity, Subject};
+use rce_cluster::model::formats::{format_exact_duration, format_seconds, join_first};
 use rce_cluster::model::plural::format_count;
 use rce_cluster::model::time::{MonotonicTime, Now};
 use rce_diagnosis::checks::find_check;
 use rce_trackers::migrations::Reshard;
 
-/// Maximum number of lines on the page.
-const MAX_EVENTS: usize = 40;
+/// Maximum number of changes on the page of a cluster.
+const MAX_CHANGES: usize = 12;
 
-/// Renders the section. `api` is the path of the cluster in the JSON API, which returns all events.
-pub(super) fn render_section(result: &PollResult, api: &str, now: Now) -> Markup {
-    let events = EventLog::newest_first(&result.history.event_log);
-    let lines = fold_events(&events, &result.history.transfers.reshards, &result.history.event_log);
+/// Maximum number of lines about findings on the page of a cluster.
+const MAX_FINDINGS: usize = 20;
+
+const FINDINGS_HEADING: &str = "Findings that began or ended";
+
+/// Whether the line of an event has its further sentences.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Length {
+    Short,
+    Full,
+}
+
+/// A line in a list of events.
+struct Line<'a> {
+    at: MonotonicTime,
+    /// The kind of the events in the line.
+    kind: &'static str,
+    content: Content<'a>,
+}
+
+enum Content<'a> {
+    /// Events that differ only in their subjects.
+    Events(Vec<&'a LoggedEvent>),
+    Reshard(&'a Reshard),
+    /// The exporter did not poll until this time.
+    Absence(MonotonicTime),
+    /// The first poll.
+    Start,
+}
+
+/// Renders the section of a cluster's page.
+pub(super) fn render_section(status: &ClusterStatus<'_>, result: &PollResult) -> Markup {
+    let mut changes = list_changes(result);
+    let omitted = changes.len().saturating_sub(MAX_CHANGES);
+    keep_newest_of_each_kind(&mut changes);
+    let mut findings = list_finding_lines(result);
+    findings.truncate(MAX_FINDINGS);
+
     html! {
         section #events aria-labelledby="events-title" {
-            h2 #events-title { "Events" }
-            @if lines.is_empty() {
-                p.quiet { "No events so far." }
-            } @else {
-                ol.events { @for (at, line) in &lines { li { span.when { (render_time_ago(*at, now)) } (line) } } }
-                p.quiet { a href={ (api) "/events" } { @if events.len() > 1 { "All " } (format_count(events.len(), "event")) " as JSON" } "." }
+            h2 #events-title { "Changes (UTC)" }
+            (render_lines(&changes, result, Length::Short, status.now))
+            p.quiet {
+                @if omitted > 0 { "These are the newest of each kind, without " (format_count(omitted, "older change")) ". " }
+                a href={ "/clusters/" (encode_path_segment(status.name)) "/events" } { "All changes and findings" }
+            }
+            @if !findings.is_empty() {
+                details #finding-events { summary { (FINDINGS_HEADING) } (render_lines(&findings, result, Length::Short, status.now)) }
             }
         }
     }
 }
 
-/// Renders the newest lines of the event list, each with its time. A line is a group of equal events, or a whole reshard.
-fn fold_events(
-    events: &[&LoggedEvent],
-    reshards: &[Reshard],
-    log: &EventLog,
-) -> Vec<(MonotonicTime, Markup)> {
-    let shown = group_events(events, reshards, log);
-    let mut lines: Vec<_> =
-        shown.iter().take(MAX_EVENTS).map(|group| (group[0].seen_at, render_events(group, log))).collect();
-    for reshard in reshards.iter().rev().take(MAX_EVENTS) {
-        lines.push((reshard.progressed_at, render_reshard(reshard)));
+/// Renders the page with all events of a cluster.
+pub fn render_events_page(status: &ClusterStatus<'_>) -> String {
+    let name = encode_path_segment(status.name);
+    let content = html! {
+        h1 { "Events of " (render_name(status.name)) }
+        p {
+            "Times are in UTC, and the newest come first. See also " a href={ "/clusters/" (name) } { "the cluster now" } ", or "
+            a href={ "/api/v1/clusters/" (name) "/events" } { "these events as JSON" } "."
+        }
+        @if let Some(result) = status.result {
+            @if result.history.event_log.dropped() > 0 { p.quiet { "The log is full, so the oldest events of some kinds are gone." } }
+            @for (id, heading, lines) in [("changes", "Changes", list_changes(result)), ("findings", FINDINGS_HEADING, list_finding_lines(result))] {
+                @if !lines.is_empty() {
+                    section #(id) aria-label=(heading) { h2 { (heading) } (render_lines(&lines, result, Length::Full, status.now)) }
+                }
+            }
+        }
+    };
+
+    let title = format!("Events · {}", status.name);
+    Page { title: &title, depth: 2, verdict: None, breadcrumb: Some(&title), refresh_seconds: None, content }
+        .render()
+}
+
+fn is_about_finding(record: &LoggedEvent) -> bool {
+    matches!(record.event, Event::FindingOpened { .. } | Event::FindingClosed { .. })
+}
+
+/// Lists the lines of the events that `is_wanted` accepts, newest first.
+fn list_event_lines(result: &PollResult, is_wanted: fn(&LoggedEvent) -> bool) -> Vec<Line<'_>> {
+    let log = &result.history.event_log;
+    let mut events = log.newest_first();
+    events.retain(|record| is_wanted(record));
+
+    let groups = group_events(&events, &result.history.transfers.reshards, log).into_iter();
+    groups
+        .map(|group| Line {
+            at: group[0].happened_at(),
+            kind: group[0].event.kind(),
+            content: Content::Events(group),
+        })
+        .collect()
+}
+
+fn list_finding_lines(result: &PollResult) -> Vec<Line<'_>> {
+    list_event_lines(result, is_about_finding)
+}
+
+/// Lists the changes, and the times in which the exporter could see none, newest first.
+fn list_changes(result: &PollResult) -> Vec<Line<'_>> {
+    let mut lines = list_event_lines(result, |record| !is_about_finding(record));
+    for reshard in result.history.transfers.reshards.iter() {
+        lines.push(Line { at: reshard.progressed_at, kind: "reshard", content: Content::Reshard(reshard) });
+    }
+    for absence in result.watched.absences.iter() {
+        lines.push(Line { at: absence.from, kind: "absence", content: Content::Absence(absence.until) });
     }
 
-    lines.sort_by_key(|(at, _)| Reverse(*at));
-    lines.truncate(MAX_EVENTS);
+    // A state file of an older version has events from before the first poll that it knows.
+    let first_poll = result.watched.since.filter(|since| lines.iter().all(|line| line.at >= *since));
+    lines.extend(first_poll.map(|at| Line { at, kind: "start", content: Content::Start }));
+
+    lines.sort_by_key(|line| Reverse(line.at));
     lines
+}
+
+/// Shortens a list to [`MAX_CHANGES`] lines, by removing the oldest lines of the most frequent kinds. So the restarts and failovers of a
+/// rolling restart do not push out a changed setting.
+fn keep_newest_of_each_kind(lines: &mut Vec<Line<'_>>) {
+    let mut counts = BTreeMap::new();
+    let mut ranked = Vec::new();
+    for line in lines.drain(..) {
+        let newer_of_kind: &mut usize = counts.entry(line.kind).or_default();
+        ranked.push((*newer_of_kind, line));
+        *newer_of_kind += 1;
+    }
+
+    ranked.sort_by_key(|(newer_of_kind, _)| *newer_of_kind);
+    lines.extend(ranked.into_iter().take(MAX_CHANGES).map(|(_, line)| line));
+    lines.sort_by_key(|line| Reverse(line.at));
+}
+
+fn render_lines(lines: &[Line<'_>], result: &PollResult, length: Length, now: Now) -> Markup {
+    html! {
+        ol.events {
+            @for line in lines {
+                li {
+                    span.when { (render_clock_time(line.at, now)) }
+                    span {
+                        @match &line.content {
+                            Content::Events(group) => {
+                                (render_events(group, &result.history.event_log, length))
+                                @if let Some(doubt) = describe_doubt(group[0], result) { " " span.quiet { "(" (doubt) ")" } }
+                            }
+                            Content::Reshard(reshard) => (render_reshard(reshard)),
+                            Content::Absence(until) => {
+                                b { "exporter away" } " for " (format_exact_duration(until.seconds_since(line.at))) ", until " (render_clock_time(*until, now))
+                            }
+                            Content::Start => "The exporter began to watch this cluster.",
+                        }
+                    }
+                }
+            }
+        }
+    }
+}
+
+/// Describes what the exporter does not know about a change.
+fn describe_doubt(record: &LoggedEvent, result: &PollResult) -> Option<&'static str> {
+    if is_about_finding(record) {
+        return None;
+    }
+    if result.watched.is_return(record.seen_at) && record.find_earlier_time().is_none() {
+        return Some("first seen then, after the exporter was away");
+    }
+
+    let Event::TopologyChanged(NodeChange { change, .. }) = &record.event else { return None };
+    matches!(change, TopologyChange::Failover { is_planned: None, .. }).then_some("not known whether planned")
 }
 
 /// Groups the events that share a line on the page. Events that are part of a reshard or a failover are left out, because those have a
@@ -104,7 +247,7 @@ fn is_same_change(one: &LoggedEvent, other: &LoggedEvent, log: &EventLog) -> boo
 }
 
 /// Renders events that differ only in their subjects.
-pub(super) fn render_events(records: &[&LoggedEvent], log: &EventLog) -> Markup {
+pub(super) fn render_events(records: &[&LoggedEvent], log: &EventLog, length: Length) -> Markup {
     let phrase = match &records[0].event {
         Event::FindingOpened { check, severity, .. } => {
             return render_finding_change(*severity, check, "firing", records);
@@ -128,6 +271,7 @@ pub(super) fn render_events(records: &[&LoggedEvent], log: &EventLog) -> Markup 
                     Part::Keyword(text) => b { (text) },
                     Part::Name(text) => (render_name(text)),
                     Part::Quoted(text) => bdi { (truncate(text)) },
+                    Part::Details(text) => @if length == Length::Full { bdi { (truncate(text)) } },
                 }
             }
         }
@@ -175,7 +319,10 @@ impl Ending {
 
 fn render_finding_change(severity: Severity, check: &str, change: &str, records: &[&LoggedEvent]) -> Markup {
     let subjects = records.iter().rev().filter_map(|record| match &record.event {
-        Event::FindingOpened { subject, .. } | Event::FindingClosed { subject, .. } => Some(subject),
+        Event::FindingOpened { subject, .. } | Event::FindingClosed { subject, .. } => Some(Subject {
+            shard: subject.shard.as_deref().map(|id| shorten_id(id).into()),
+            ..subject.clone()
+        }),
         _ => None,
     });
     html! {

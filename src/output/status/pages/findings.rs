@@ -8,12 +8,16 @@ use super::headline::{Headline, render_changes};
 use super::html::{
     render_badge, render_command, render_commented_command, render_duration, truncate, verdict_class,
 };
+use super::incidents::NO_LOSS_SEEN;
 use super::runbook_pages;
 use crate::status::facts::impact::{find_own_impact, format_impact};
 use crate::status::facts::verdict::Verdict;
+use rce_analysis::incidents::is_restore_without_reason;
 use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::check_limits::Limits;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::finding::{EvidenceValue, Finding, Severity, list_shown_evidence};
+use rce_cluster::model::formats::format_exact_duration;
 use rce_cluster::model::operator::Operator;
 use rce_cluster::model::plural::format_count;
 use rce_cluster::model::time::Now;
@@ -38,14 +42,18 @@ const MAX_EVIDENCE_ENTRIES: usize = 16;
 /// Maximum number of commands shown per finding.
 const MAX_COMMANDS: usize = 12;
 
-/// The remark below the steps of a P1 or P2, if one of them is a restore.
+/// The remark below the steps of a P1 or P2, if they offer a restore.
 const STEPS_STAY: &str =
     "The last steps stay on this page when the finding ends. The exporter cannot see saves and restores.";
 
-/// Renders the section. `api` is the path of the cluster in the JSON API.
+/// Renders the section; nothing without findings. `api` is the path of the cluster in the JSON API.
 pub(super) fn render_section(headline: &Headline<'_>, result: &PollResult, api: &str, now: Now) -> Markup {
     let section = FindingsSection { headline, result, api, now };
     let roots = result.problems.list_root_causes();
+    if roots.is_empty() {
+        return html! {};
+    }
+
     let has_p1 = roots.iter().any(|root| root.check_result.severity == Severity::P1);
     let (folded, unfolded): (Vec<_>, Vec<_>) =
         roots.iter().partition(|root| has_p1 && root.check_result.severity == Severity::P3);
@@ -129,7 +137,7 @@ impl FindingsSection<'_> {
                     @if hidden > 0 { p { "And " (hidden) " more: " a href=(self.api) { "all as JSON" } "." } }
                 }
             }
-            @if let Some(expiry) = check.alerting.expiry { p.quiet { (runbook_pages::render_step(expiry)) } }
+            @if let Some(expiry) = check.alerting.expiry { p.quiet { (runbook_pages::render_step(&fill_in_times(expiry, &self.result.limits))) } }
         }
     }
 
@@ -172,7 +180,7 @@ impl FindingsSection<'_> {
     /// Renders the steps for a finding. They are collapsed if an earlier finding of the check already shows the steps for the same
     /// situation.
     fn render_steps(&self, open: OpenFinding<'_>) -> Markup {
-        let PollResult { problems, view, .. } = self.result;
+        let PollResult { problems, view, history, .. } = self.result;
         let OpenFinding { result: check_result, finding, .. } = open;
         if problems.find_replacement(open, view).is_some() {
             let code = problems.find_root(open, view).result.check.code;
@@ -182,10 +190,16 @@ impl FindingsSection<'_> {
         let steps = problems.find_safe_steps(open, view, Reader::Person);
         let id = format!("{}-{}", check_result.check.code, open.id.position);
         let login = if has_commands(&steps) { view.operator.describe_login() } else { None };
+        let (possible, steps): (Vec<_>, Vec<_>) = steps.into_iter().partition(|step| {
+            is_restore_without_reason(&step.effect, check_result.check.code, open.since, view, history)
+        });
         let list = html! {
             @if let Some(login) = &login { p.quiet { (runbook_pages::render_step(login)) } }
             ol { (render_step_items(&steps, view)) }
             @if steps.iter().any(|it| matches!(it.effect.kind, EffectKind::Restore)) && check_result.severity != Severity::P3 { p.quiet { (STEPS_STAY) } }
+            @if !possible.is_empty() {
+                details.possible #{ "possible-" (id) } { summary { (NO_LOSS_SEEN) } ul { (render_step_items(&possible, view)) } }
+            }
             @if let Some(last_resort) = open.find_last_resort(view, Reader::Person) {
                 details.last-resort #{ "last-resort-" (id) } {
                     summary { b { "Last resort:" } " " (runbook_pages::render_step(&last_resort.text)) }
@@ -202,11 +216,22 @@ impl FindingsSection<'_> {
         html! {
             @if is_repeated {
                 details.steps #{ "steps-" (id) } { summary { "Steps" } (list) }
-            } @else if !steps.is_empty() {
+            } @else if !steps.is_empty() || !possible.is_empty() {
                 div.steps { h4 { "Steps" } (list) }
             }
         }
     }
+}
+
+/// Replaces the names of the limits in the `expiry` of a check by the times in force.
+fn fill_in_times(expiry: &str, limits: &Limits) -> String {
+    let times = [
+        ("`limits.failover_recent_seconds`", limits.failover_recent_seconds),
+        ("`limits.flush_recent_seconds`", limits.flush_recent_seconds),
+        ("`limits.stall_recent_seconds`", limits.stall_recent_seconds),
+    ];
+    let fill_in = |text: String, (name, seconds)| text.replace(name, &format_exact_duration(seconds));
+    times.into_iter().fold(expiry.to_owned(), fill_in)
 }
 
 /// Renders steps as the items of a list. A step that sets a hold gets a tick when the servers show that hold. Other steps leave
@@ -265,6 +290,21 @@ fn render_value(evidence: &EvidenceValue) -> Markup {
         other => {
             let text = other.to_string();
             html! { bdi { (if text.is_empty() { "none".into() } else { truncate(&text) }) } }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use rce_diagnosis::checks::CHECKS;
+
+    #[test]
+    fn no_expiry_names_a_limit() {
+        for expiry in CHECKS.iter().filter_map(|check| check.alerting.expiry) {
+            let text = fill_in_times(expiry, &Limits::default());
+
+            assert!(!text.contains("limits."), "{text}");
         }
     }
 }

@@ -4,11 +4,16 @@
 use maud::{Markup, html};
 
 use super::html::truncate;
+use crate::status::facts::grouping::group_by_key;
 use crate::status::facts::open_migrations::format_running_reshard;
 use crate::status::facts::verdict::{Verdict, compute_verdict};
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::finding::{CHANGED_AT_SAME_TIME, Change, Severity};
+use rce_cluster::model::formats::join_first;
 use rce_diagnosis::problems::OpenFinding;
+
+/// Maximum number of problems that are named besides the headline.
+const MAX_OTHER_PROBLEMS: usize = 3;
 
 /// What matters most about a cluster now.
 pub(super) enum Headline<'a> {
@@ -49,9 +54,20 @@ impl<'a> Headline<'a> {
         }
     }
 
-    /// Counts the findings that neither the headline describes nor another finding explains.
-    pub(super) fn count_others(&self, result: &PollResult) -> usize {
-        result.problems.list_unexplained().count() - usize::from(matches!(self, Self::Finding(_)))
+    /// Names the findings that neither the headline describes nor another finding explains: `Also: Failed node (2), Big keys`. Returns `None`
+    /// if there are none.
+    pub(super) fn name_others(&self, result: &PollResult) -> Option<String> {
+        let others = result.problems.list_unexplained().filter(|open| !self.is_about(*open));
+        let by_name = group_by_key(others.map(|open| (open.result.check.name_problem(), ())));
+        if by_name.is_empty() {
+            return None;
+        }
+
+        let names = by_name.into_iter().map(|(name, findings)| match findings.len() {
+            1 => name.to_owned(),
+            count => format!("{name} ({count})"),
+        });
+        Some(format!("Also: {}", join_first(names, MAX_OTHER_PROBLEMS)))
     }
 
     /// Whether this is the headline of this finding.

@@ -7,6 +7,7 @@ use std::borrow::Cow;
 
 use maud::{DOCTYPE, Markup, html};
 
+use super::relative_addresses::make_addresses_relative;
 use crate::status::facts::verdict::Verdict;
 use rce_cluster::model::control_characters::replace_control_characters;
 use rce_cluster::model::finding::Severity;
@@ -31,6 +32,9 @@ const MAX_TEXT_LENGTH: usize = 400;
 /// Length of the longest name that stays in one line, in bytes. An IPv4 address with its port is not longer.
 const MAX_UNBROKEN_NAME: usize = 21;
 
+/// Number of characters that are shown of an id.
+const SHORT_ID_LENGTH: usize = 8;
+
 /// Maximum length of a command, in characters; longer ones are not shown.
 const MAX_COMMAND_LENGTH: usize = 10_000;
 
@@ -40,6 +44,8 @@ const RELOAD_SECONDS: u32 = 30;
 /// Content of a page and what its layout needs.
 pub(super) struct Page<'a> {
     pub(super) title: &'a str,
+    /// The number of directories in the path of the page, such as 1 for `/clusters/orders`.
+    pub(super) depth: usize,
     /// The verdict that determines the colour of the icon.
     pub(super) verdict: Option<Verdict>,
     /// Breadcrumb after "All clusters"; `None` on the start page.
@@ -93,7 +99,7 @@ impl Page<'_> {
                 }
             }
         };
-        page.into_string()
+        make_addresses_relative(&page.into_string(), self.depth)
     }
 }
 
@@ -144,6 +150,23 @@ pub(super) fn render_time_ago(at: MonotonicTime, now: Now) -> Markup {
     html! { time.ago datetime=(utc) title=(utc) { (format_seconds(age)) " ago" } }
 }
 
+/// Renders a time of day in UTC, with its date unless that is today.
+pub(super) fn render_clock_time(at: MonotonicTime, now: Now) -> Markup {
+    let wall_time = now.to_wall_time(at);
+    let (date, time) = wall_time.to_date_and_time();
+    let (today, _) = now.to_wall_time(now.monotonic).to_date_and_time();
+    html! { time datetime=(wall_time.to_rfc3339()) { @if date != today { span.quantity { (date) } " " } (time) } }
+}
+
+/// Renders the start of the id of a node or a shard, with the whole id as tooltip.
+pub(super) fn render_short_id(id: &str) -> Markup {
+    html! { span title=(truncate(id)) { (render_name(&shorten_id(id))) } }
+}
+
+pub(super) fn shorten_id(id: &str) -> String {
+    id.chars().take(SHORT_ID_LENGTH).collect()
+}
+
 /// Renders how long something has lasted: `for 5 s`, with its start in UTC as tooltip.
 pub(super) fn render_duration(since: MonotonicTime, now: Now) -> Markup {
     let age = now.monotonic.seconds_since(since).max(0.0);
@@ -161,25 +184,37 @@ pub(super) fn render_command(line: &str) -> Markup {
             p.quiet { "Command of " (length) " characters: too long to show, see the JSON API." }
         } @else {
             div.command {
-                code { (line) }
+                (render_code(&line))
                 button.copy type="button" data-copy=(line) { "Copy" span.hidden { " command" } }
             }
         }
     }
 }
 
-/// Renders a section that shows its `content` only if something is wrong. If it has a line that says that `all_is_well`, the content is
-/// folded below that line.
+/// Renders a command or other code so that it wraps between its words. Browsers would also wrap it after each hyphen.
+pub(super) fn render_code(line: &str) -> Markup {
+    html! {
+        code {
+            @for (index, word) in line.split(' ').enumerate() {
+                @if index > 0 { " " }
+                @if word.contains('-') { span { (word) } } @else { (word) }
+            }
+        }
+    }
+}
+
+/// Renders a section that shows its `content` only if that adds something. If one line has the `gist`, the content is folded below
+/// that line.
 pub(super) fn render_foldable_section(
     id: &str,
     heading: &str,
-    all_is_well: Option<&str>,
+    gist: Option<&str>,
     content: &Markup,
 ) -> Markup {
     let title = html! { h2 #{ (id) "-title" } { (heading) } };
     html! {
         section #(id) aria-labelledby={ (id) "-title" } {
-            @match all_is_well {
+            @match gist {
                 Some(line) => details #{ (id) "-folded" } { summary { (title) " " span.quiet { (line) } } (content) },
                 None => { (title) (content) }
             }

@@ -8,20 +8,21 @@ mod markdown;
 use maud::{Markup, html};
 
 use super::headline::render_changes;
-use super::html::{Page, render_badge, render_name, render_time_ago, verdict_class};
+use super::html::{Page, render_badge, render_clock_time, render_name, render_time_ago, verdict_class};
 use crate::status::ClusterStatus;
 use crate::status::facts::paths::{encode_path_segment, find_incident_path};
 use crate::status::facts::verdict::Verdict;
 use figures::{describe_omitted, list_figures, list_timelines};
 use follow_ups::render_follow_ups;
 use rce_analysis::incidents::{Incident, MAX_AGE, Timeline};
+use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::time::WallClock;
 
-pub(super) use follow_ups::render_remaining_steps;
+pub(super) use follow_ups::{NO_LOSS_SEEN, render_remaining_steps};
 pub use markdown::render_incident_markdown;
 
 /// Renders the list of all incidents. Resolved notifications link to the HTML id of this section.
-pub(super) fn render_section(status: &ClusterStatus<'_>) -> Markup {
+pub(super) fn render_section(status: &ClusterStatus<'_>, result: &PollResult) -> Markup {
     let clock = status.now.wall_clock;
     html! {
         section #incidents aria-labelledby="incidents-title" {
@@ -34,13 +35,18 @@ pub(super) fn render_section(status: &ClusterStatus<'_>) -> Markup {
                 }
             }
             @if status.incidents().is_empty() {
-                p.quiet { "The exporter has recorded no incident in the last " (MAX_AGE.as_secs() / 86_400) " days." }
+                p.quiet {
+                    @match result.watched.since.filter(|since| status.now.monotonic.duration_since(*since) < MAX_AGE) {
+                        Some(since) => { "No incident since the record began at " (render_clock_time(since, status.now)) " UTC." }
+                        None => { "The exporter has recorded no incident in the last " (MAX_AGE.as_secs() / 86_400) " days." }
+                    }
+                }
             }
         }
     }
 }
 
-/// Renders the incident that has ended last, unless one is going on.
+/// Renders a link to the incident that has ended last, unless one is going on.
 pub(super) fn render_last(status: &ClusterStatus<'_>) -> Markup {
     let is_urgent = matches!(status.verdict(), Verdict::Firing(severity) if Incident::is_caused_by(severity));
     if is_urgent {
@@ -50,10 +56,9 @@ pub(super) fn render_last(status: &ClusterStatus<'_>) -> Markup {
     let all = status.incidents().iter();
     let last = all.filter_map(|incident| Some((incident.ended_at?, incident))).max_by_key(|(end, _)| *end);
     html! {
-            @if let Some((ended_at, incident)) = last {
+        @if let Some((ended_at, incident)) = last {
             div.last-incident.quiet {
-                a href=(find_incident_path(status, incident)) { "Last incident" } ", " (render_time_ago(ended_at, status.now)) ": "
-                (render_line(incident, status.now.wall_clock))
+                a href=(find_incident_path(status, incident)) { "Last incident: " (render_time_ago(ended_at, status.now)) }
             }
         }
     }
@@ -73,12 +78,7 @@ pub fn render_incident_page(status: &ClusterStatus<'_>, incident: &Incident) -> 
             (render_changes(&incident.changes))
             p.quiet { a href={ "/clusters/" (encode_path_segment(status.name)) "#incidents" } { "All incidents, and the cluster now" } }
         }
-        @if !incident.follow_ups.list_due().is_empty() {
-            section #follow-ups aria-labelledby="follow-ups-title" {
-                h2 #follow-ups-title { (follow_ups::HEADING) }
-                (render_follow_ups(incident, status.now))
-            }
-        }
+        (render_follow_ups(incident, status.now))
         section #failing aria-labelledby="failing-title" {
             h2 #failing-title { "Share of failing requests" }
             (chart::render_chart(incident, clock))
@@ -106,7 +106,8 @@ pub fn render_incident_page(status: &ClusterStatus<'_>, incident: &Incident) -> 
     let (date, time) = clock.to_wall_time(incident.started_at).to_date_and_time();
     let title = format!("Incident {date} {time} · {}", status.name);
     let refresh_seconds = if incident.ended_at.is_none() { status.refresh_seconds() } else { None };
-    Page { title: &title, verdict: None, breadcrumb: Some(&title), refresh_seconds, content }.render()
+    Page { title: &title, depth: 3, verdict: None, breadcrumb: Some(&title), refresh_seconds, content }
+        .render()
 }
 
 fn render_line(incident: &Incident, clock: WallClock) -> Markup {

@@ -8,8 +8,8 @@ use crate::status::facts::paths::encode_path_segment;
 /// Number of clusters that the page links to. The start page has all.
 const MAX_CLUSTERS: usize = 20;
 
-/// Renders the page, with links to the `clusters`. `problem` is a sentence about what does not exist.
-pub fn render_not_found_page(problem: &str, clusters: &[&str]) -> String {
+/// Renders the page, with links to the `clusters`. `problem` is a sentence about what does not exist at `path`.
+pub fn render_not_found_page(path: &str, problem: &str, clusters: &[&str]) -> String {
     let title = "Page not found";
     let content = html! {
         h1 { (title) }
@@ -22,5 +22,6 @@ pub fn render_not_found_page(problem: &str, clusters: &[&str]) -> String {
             @if clusters.len() > MAX_CLUSTERS { li { "and " (clusters.len() - MAX_CLUSTERS) " more" } }
         }
     };
-    Page { title, verdict: None, breadcrumb: Some(title), refresh_seconds: None, content }.render()
+    let depth = path.matches('/').count().saturating_sub(1);
+    Page { title, depth, verdict: None, breadcrumb: Some(title), refresh_seconds: None, content }.render()
 }

@@ -108,7 +108,8 @@ function showFailure(reason) {
 /** Loads the page again. A hidden tab does that, too, because its title and its icon show the verdict. */
 async function refresh() {
   try {
-    const response = await fetch(location.pathname + location.search, { headers: { accept: "text/html" }, signal: AbortSignal.timeout(10000) });
+    // The origin lacks a `user:password@` of the address, with which `fetch` would fail. The browser still sends that login.
+    const response = await fetch(location.origin + location.pathname + location.search, { headers: { accept: "text/html" }, signal: AbortSignal.timeout(10000) });
     if (!response.ok) return showFailure("replies with HTTP status " + response.status);
     const text = await response.text();
     while (performance.now() - pressedAt < CLICK_MS) await sleep(CLICK_MS / 4);

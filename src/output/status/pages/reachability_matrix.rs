@@ -9,7 +9,7 @@ use crate::status::facts::agreeing_nodes::{AgreeingNodes, distinct_slot_maps, gr
 use crate::status::facts::grouping::group_by_key;
 use crate::status::facts::node_facts::NOT_QUERIED;
 use rce_cluster::model::cluster_nodes::FailureFlag;
-use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::formats::format_seconds;
 use rce_cluster::model::plural::format_count;
 
@@ -54,18 +54,23 @@ pub(super) fn render_section(view: &ClusterView) -> Markup {
         }
     };
 
-    let is_well = maps.len() == 1 && is_everything_reachable(view, &groups);
-    let all_is_well = is_well.then_some("All nodes see each other as alive, and agree on the slots.");
-    render_foldable_section("views", "Reachability between nodes", all_is_well, &content)
+    let gist = if view.members.iter().any(|member| member.is_failed) {
+        "The nodes that reply agree on the slots, and on which nodes have failed."
+    } else {
+        "All nodes see each other as alive, and agree on the slots."
+    };
+    let is_folded = maps.len() == 1 && is_unanimous(view, &groups);
+    render_foldable_section("views", "Reachability between nodes", is_folded.then_some(gist), &content)
 }
 
-/// Whether each cell of the matrix is good, and each seed belongs to the cluster.
-fn is_everything_reachable(view: &ClusterView, groups: &[AgreeingNodes]) -> bool {
-    let all_reply = view.members.iter().all(|member| member.is_up() && member.cluster_nodes().is_some());
-    let none_flagged =
-        groups.iter().flat_map(|group| &group.health).all(|flag| *flag == Some(FailureFlag::NotFlagged));
-    all_reply
-        && none_flagged
+/// Whether the exporter and all nodes see each node alike, as alive or as failed, and each seed belongs to the cluster.
+fn is_unanimous(view: &ClusterView, groups: &[AgreeingNodes]) -> bool {
+    let is_seen_alike = |(index, member): (usize, &Member)| {
+        let replies = member.is_up() && member.cluster_nodes().is_some();
+        let expected = if replies { FailureFlag::NotFlagged } else { FailureFlag::Fail };
+        groups.iter().all(|group| group.health[index] == Some(expected))
+    };
+    view.members.iter().enumerate().all(is_seen_alike)
         && view.partitions.len() == 1
         && view.failed_seeds.is_empty()
         && view.non_members.is_empty()

@@ -7,7 +7,7 @@ use maud::{Markup, PreEscaped, html};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use pulldown_cmark::{CodeBlockKind, CowStr, Event, HeadingLevel, Options, Parser, Tag, TagEnd};
 
-use super::html::{Page, render_badge, render_commented_command};
+use super::html::{Page, render_badge, render_code, render_commented_command};
 use crate::status::ClusterStatus;
 use crate::status::facts::verdict::Verdict;
 use rce_cluster::model::formats::join_first;
@@ -16,10 +16,26 @@ use rce_cluster::model::units::format_duration;
 use rce_diagnosis::advice::{to_anchor, write_runbook};
 use rce_diagnosis::checks::{CHECKS, Check};
 
-/// Renders the Markdown of a runbook as a page.
+/// The heading of the section of a runbook that names its metrics.
+const SYMPTOMS: &str = "\n## Symptoms\n";
+
+/// Renders the Markdown of a runbook as a page. The symptoms are folded, because the reader comes from an alert or a finding.
 pub fn render_runbook_page(title: &str, markdown: &str) -> String {
-    let content = html! { article.runbook { (PreEscaped(render_markdown(markdown))) } };
-    Page { title, verdict: None, breadcrumb: Some(title), refresh_seconds: None, content }.render()
+    let render = |markdown| PreEscaped(render_markdown(markdown));
+    let content = html! {
+        article.runbook {
+            @match markdown.split_once(SYMPTOMS) {
+                Some((start, sections)) => {
+                    @let (symptoms, rest) = sections.split_at(sections.find("\n## ").unwrap_or(sections.len()));
+                    (render(start))
+                    details { summary { h2 #symptoms { "Symptoms" } } (render(symptoms)) }
+                    (render(rest))
+                }
+                None => (render(markdown)),
+            }
+        }
+    };
+    Page { title, depth: 1, verdict: None, breadcrumb: Some(title), refresh_seconds: None, content }.render()
 }
 
 /// Returns a runbook as Markdown. Before its first section, it names the clusters in which the check fires or is configured.
@@ -27,7 +43,7 @@ pub fn write_runbook_for_clusters(check: &Check, clusters: &[ClusterStatus<'_>])
     let mut notes: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for (cluster, poll) in clusters.iter().filter_map(|cluster| Some((cluster, cluster.result?))) {
         let name = escape_markdown(cluster.name);
-        let link = format!("[{name}](/clusters/{})", utf8_percent_encode(cluster.name, NON_ALPHANUMERIC));
+        let link = format!("[{name}](../clusters/{})", utf8_percent_encode(cluster.name, NON_ALPHANUMERIC));
         let mut add = |note: String| notes.entry(note).or_default().push(link.clone());
 
         let Some(result) = poll.problems.find_result(check.code) else {
@@ -64,8 +80,15 @@ pub fn render_runbook_index() -> String {
             }
         }
     };
-    Page { title: "Runbooks", verdict: None, breadcrumb: Some("Runbooks"), refresh_seconds: None, content }
-        .render()
+    Page {
+        title: "Runbooks",
+        depth: 0,
+        verdict: None,
+        breadcrumb: Some("Runbooks"),
+        refresh_seconds: None,
+        content,
+    }
+    .render()
 }
 
 /// Renders a step of a runbook without a paragraph around it.
@@ -105,6 +128,7 @@ fn render_markdown(markdown: &str) -> String {
         Event::Start(Tag::Link { link_type, dest_url, title, id }) => {
             Some(Event::Start(Tag::Link { link_type, dest_url: resolve_link(&dest_url), title, id }))
         }
+        Event::Code(code) => Some(Event::InlineHtml(render_code(&code).into_string().into())),
         Event::Html(text) | Event::InlineHtml(text) => Some(Event::Text(text)),
         other => Some(other),
     });
@@ -125,7 +149,7 @@ fn resolve_link(link: &str) -> CowStr<'static> {
         Some(page) if page == "procedures" || CHECKS.iter().any(|check| check.code == page) => {
             format!("/runbooks/{page}{anchor}").into()
         }
-        _ if link.starts_with("https://") || link.starts_with("/clusters/") => link.to_owned().into(),
+        _ if link.starts_with("https://") || link.starts_with("../clusters/") => link.to_owned().into(),
         _ => "#".into(),
     }
 }

@@ -1,20 +1,21 @@
 //! Section "Shards" of a cluster's page: a table of all nodes, grouped by shard. Shards with a problem come first. In a large cluster,
-//! only these and the worst shard of each signal are unfolded.
+//! only these and the worst shard of each signal are unfolded. During a P1, only the shards with a problem are.
 
 use std::collections::BTreeMap;
 
 use maud::{Markup, html};
 
 use super::headline::render_quantities;
-use super::html::{render_name, render_table_head, truncate};
+use super::html::{render_name, render_short_id, render_table_head, truncate};
 use super::signals::{mark_finding, render_value};
 use crate::status::facts::cluster_facts::{ClusterFacts, ShardFacts};
 use crate::status::facts::node_facts::{NOT_QUERIED, NodeFacts};
 use crate::status::facts::signal_words::{format_key_count, format_memory};
-use rce_analysis::maintenance::ok_to_stop::{Answer, StopAnswer, StopSimulation};
+use crate::status::facts::verdict::Verdict;
 use rce_analysis::poll_result::PollResult;
 use rce_analysis::signals::Signal;
 use rce_cluster::model::cluster_nodes::Role;
+use rce_cluster::model::finding::Severity;
 use rce_cluster::model::formats::{format_bytes, format_response_time, format_seconds, format_short_percent};
 use rce_cluster::model::node_snapshot::PrimaryLink;
 use rce_cluster::model::plural::format_count;
@@ -26,19 +27,23 @@ const COLUMNS: [&str; 8] =
     ["Node", "State", "Memory", "Keys", "Replication lag", "Fragmentation", "Gossip", "Wait p50, p99"];
 
 /// Renders the section; nothing if no node is known.
-pub(super) fn render_section(result: &PollResult, facts: &ClusterFacts<'_>) -> Markup {
+pub(super) fn render_section(result: &PollResult, facts: &ClusterFacts<'_>, verdict: Verdict) -> Markup {
     if facts.shards.is_empty() {
         return html! {};
     }
 
-    let table = NodeRows { checks: checks_by_node(result), simulation: StopSimulation::new(result) };
-    let chosen = facts.choose_shards();
+    let table = NodeRows { checks: checks_by_node(result) };
+    let is_urgent =
+        verdict == Verdict::Firing(Severity::P1) && facts.shards.iter().any(ShardFacts::has_problem);
+    let chosen = if is_urgent { facts.choose_shards_with_problems() } else { facts.choose_shards() };
     html! {
         section #shards aria-labelledby="shards-title" {
             h2 #shards-title { "Shards" }
-            @if !chosen.hidden.is_empty() { p.quiet { "Shown first: shards with a problem, the fullest shard, and the worst in each signal." } }
+            @if !is_urgent && !chosen.hidden.is_empty() { p.quiet { "Shown first: shards with a problem, the fullest shard, and the worst in each signal." } }
             (table.render(&chosen.shown))
             @if let Some(hidden) = chosen.describe_hidden() {
+                // A P1 can make the other shards refuse commands, too, so they are not called free of problems.
+                @let hidden = if is_urgent { format_count(chosen.hidden.len(), "more shard") } else { hidden };
                 details #more-shards { summary { (hidden) } (table.render(&chosen.hidden)) }
             }
         }
@@ -47,7 +52,6 @@ pub(super) fn render_section(result: &PollResult, facts: &ClusterFacts<'_>) -> M
 
 struct NodeRows<'a> {
     checks: BTreeMap<&'a str, Vec<&'static str>>,
-    simulation: StopSimulation<'a>,
 }
 
 impl NodeRows<'_> {
@@ -60,7 +64,7 @@ impl NodeRows<'_> {
                         tbody {
                             tr.shard { th scope="rowgroup" colspan=(COLUMNS.len()) { (render_shard_heading(shard)) } }
                             @for node in shard.nodes() {
-                                (render_node(node, shard, self.checks.get(&*node.member.label), &self.simulation.stop(&[node.index])))
+                                (render_node(node, shard, self.checks.get(&*node.member.label)))
                             }
                         }
                     }
@@ -72,7 +76,6 @@ impl NodeRows<'_> {
 
 fn render_shard_heading(shard: &ShardFacts<'_>) -> Markup {
     let primary = shard.primary.member;
-    let short: String = shard.name.chars().take(8).collect();
     let uncovered = shard.signals.coverage.map_or(0, |it| it.slots - it.covered);
 
     html! {
@@ -85,7 +88,7 @@ fn render_shard_heading(shard: &ShardFacts<'_>) -> Markup {
         " "
         span.quiet {
             @if primary.owns_slots() { (render_name(&primary.slots.to_string())) " · " }
-            span title=(truncate(&shard.name)) { "shard " (render_name(&short)) }
+            "shard " (render_short_id(&shard.name))
             @if let Some(share) = shard.signals.hit_rate { " · " span.quantity { "hit rate " (format_short_percent(share)) } }
         }
     }
@@ -105,12 +108,7 @@ fn checks_by_node(result: &PollResult) -> BTreeMap<&str, Vec<&'static str>> {
     checks
 }
 
-fn render_node(
-    facts: &NodeFacts<'_>,
-    shard: &ShardFacts<'_>,
-    codes: Option<&Vec<&'static str>>,
-    stop: &StopAnswer,
-) -> Markup {
+fn render_node(facts: &NodeFacts<'_>, shard: &ShardFacts<'_>, codes: Option<&Vec<&'static str>>) -> Markup {
     let NodeFacts { member, signals, .. } = facts;
     let or_missing = |value: Option<Markup>| value.unwrap_or_else(|| render_missing(facts));
     let codes = match codes {
@@ -119,12 +117,12 @@ fn render_node(
     };
 
     html! {
-        tr {
+        tr.no-reply[facts.error.is_some()] {
             th scope="row" {
                 (render_name(&member.label))
                 @if let Some(name) = facts.host_name { div { (render_name(name)) } }
                 @if let Some(address) = member.find_new_address() { div { "replies at " (render_name(&address.to_string())) } }
-                @if !member.owns_label { div.quiet { "id " (member.id) } }
+                @if !member.owns_label { div.quiet { "id " (render_short_id(&member.id.to_string())) } }
                 div.quiet {
                     (member.role.map_or("role unknown", Role::as_str))
                     @if let Some(version) = facts.version { " · " (render_name(version)) }
@@ -135,7 +133,6 @@ fn render_node(
                 (render_state(facts, !codes.is_empty()))
                 @for code in codes.iter().take(MAX_CHECKS) { div { a href={ "#check-" (code) } { (code) } } }
                 @if codes.len() > MAX_CHECKS { div.quiet { "and " (codes.len() - MAX_CHECKS) " more" } }
-                div.quiet title=(truncate(&explain_stop_answer(stop))) { (summarize_stop_answer(stop)) }
             }
             td { (render_memory(facts)) }
             td { (or_missing(signals.keys.map(|keys| html! { (format_key_count(keys)) }))) }
@@ -231,20 +228,4 @@ fn describe_broken_link(link: &PrimaryLink) -> String {
     }
     link.down_seconds
         .map_or("link down".to_owned(), |down| format!("link down for {}", format_seconds(down as f64)))
-}
-
-/// Summarises in a few words whether one node may be stopped.
-fn summarize_stop_answer(answer: &StopAnswer) -> &'static str {
-    match (answer.verdict(), answer.handovers.is_empty()) {
-        (Answer::Yes, _) => "may be stopped",
-        (Answer::No, false) => "may be stopped after a handover",
-        (Answer::No, true) => "must not be stopped",
-        (Answer::CannotTell, _) => "stopping: cannot tell",
-    }
-}
-
-/// The reasons why a node may or may not be stopped, as one text.
-fn explain_stop_answer(answer: &StopAnswer) -> String {
-    let reasons = answer.reasons.iter().chain(&answer.risks).map(|reason| reason.content.summary());
-    reasons.chain(answer.unknown.iter().cloned()).collect::<Vec<_>>().join(" ")
 }

@@ -14,6 +14,8 @@ use rce_cluster::model::cluster_nodes::Role;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::formats::format_bytes;
 use rce_cluster::model::plural::format_count;
+use rce_cluster::model::slots::SLOT_COUNT;
+use rce_diagnosis::checks::has_moved_slots;
 use rce_trackers::load::STEP_SECONDS;
 
 /// The scale of a chart is at least this many times as high as its limit, so that the line of the limit is inside the chart.
@@ -35,6 +37,7 @@ pub(super) fn render_section(result: &PollResult, facts: &ClusterFacts<'_>, is_s
                     p.value { (render_cluster_value(&result.view, &signals, signal)) }
                     div.quiet {
                         @if let Some(limit) = format_limit(&signals, signal) { div { "Limit: " (render_quantities(&limit)) } }
+                        @if signal == Signal::Gossip && let Some(reason) = excuse_gossip(result, &signals) { div { b { (reason) } } }
                         (render_worst_node(&result.view, &signals, signal))
                         @let unknown = facts.count_unknown(signal);
                         @if unknown > 0 && signals.value(signal).is_some() { div { b { "Unknown for " (format_count(unknown, "node")) } } }
@@ -43,7 +46,7 @@ pub(super) fn render_section(result: &PollResult, facts: &ClusterFacts<'_>, is_s
                         (render_chart(series, signal, signals.limit(signal), steps))
                         p.period {
                             span { "last " (steps as u64 * STEP_SECONDS / 60) " min" } " "
-                            span { "worst " (format_signal_value(signal, worst)) }
+                            @if let Some(peak) = describe_peak(signal, worst) { span { (peak) } }
                         }
                     }
                 }
@@ -52,8 +55,40 @@ pub(super) fn render_section(result: &PollResult, facts: &ClusterFacts<'_>, is_s
     }
 }
 
-/// Renders the value of a signal, in the colour of its finding; `None` if it is unknown.
+/// Describes the worst value of a chart; `None` if no value could be better.
+fn describe_peak(signal: Signal, worst: f64) -> Option<String> {
+    let (word, best) = match signal {
+        Signal::Coverage => ("lowest", f64::from(SLOT_COUNT)),
+        Signal::Fragmentation => ("highest", 1.0),
+        Signal::Lag | Signal::Gossip => ("highest", 0.0),
+    };
+    (worst != best).then(|| format!("{word} {}", format_signal_value(signal, worst)))
+}
+
+/// Explains why a gossip rate above its limit has no finding.
+fn excuse_gossip(result: &PollResult, signals: &Signals) -> Option<&'static str> {
+    let gossip = signals.gossip?;
+    if gossip.per_second <= gossip.limit_per_second || signals.severity(Signal::Gossip).is_some() {
+        return None;
+    }
+
+    let view = &result.view;
+    let reshards = &result.history.transfers.reshards;
+    if has_moved_slots(&view.members[gossip.node].label, reshards, view.polled_at, result.interval) {
+        return Some("The limit does not apply in a reshard, which announces each slot to all nodes.");
+    }
+    let has_failed_node = view.members.iter().any(|member| member.flagged_by > 0);
+    has_failed_node.then_some("Pings to failed nodes do not count for the limit.")
+}
+
+/// Renders the value of a signal, in the colour of its finding; `None` if it is unknown. A lag has its age from one second on, because few
+/// bytes can be far too old.
 pub(super) fn render_value(signals: &Signals, signal: Signal) -> Option<Markup> {
+    if signal == Signal::Lag
+        && let Some(old) = signals.lag.filter(|it| it.lag.seconds >= 1.0)
+    {
+        return Some(mark_finding(signals, signal, &old.lag.to_string()));
+    }
     Some(mark_finding(signals, signal, &format_signal(signals, signal)?))
 }
 

@@ -44,18 +44,21 @@ impl Highlight {
     }
 }
 
-/// Renders the section: the highlighted slots as a list, then the map. Without highlights it is folded.
+/// Renders the section: the highlighted slots as a list, then the map. It is folded unless slots are open, claimed twice or
+/// unassigned, because the table of the shards shows the slots of a dead primary.
 pub(super) fn render_section(result: &PollResult, shards: &[Shard]) -> Markup {
     let marks = find_highlights(result);
     let coverage = match format_covered_slots(result) {
         Some(covered) => format!("{covered} slots covered."),
         None => "Too few nodes reply, so it is unknown which slots are covered.".to_owned(),
     };
-    let is_well = marks.is_empty() && result.has_majority && result.uncovered.is_some();
-    let all_is_well = is_well.then(|| format!("{coverage} No slot conflicts, no open migrations."));
+    let has_only_dead_owners = result.view.coverage.unassigned.is_empty()
+        && marks.iter().all(|(mark, _)| matches!(mark, Highlight::Uncovered(_)));
+    let is_folded = has_only_dead_owners && result.has_majority && result.uncovered.is_some();
+    let gist = is_folded.then(|| format!("{coverage} No slot conflicts, no open migrations."));
 
     let content = html! {
-        @if !is_well { p.bad[result.view.coverage.count_uncovered() > 0] { (coverage) } }
+        @if !is_folded { p.bad[result.view.coverage.count_uncovered() > 0] { (coverage) } }
         ul.marks {
             @for (mark, slots) in marks.iter().rev() {
                 @let (class, text) = mark.parts();
@@ -72,7 +75,7 @@ pub(super) fn render_section(result: &PollResult, shards: &[Shard]) -> Markup {
         }
         p #slot-info .quiet aria-live="off" { "Point at a slot to see its range and owner. One row is " (SLOTS_PER_ROW) " slots." }
     };
-    render_foldable_section("slots", "Slot map", all_is_well.as_deref(), &content)
+    render_foldable_section("slots", "Slot map", gist.as_deref(), &content)
 }
 
 fn render_shards(view: &ClusterView, shards: &[Shard]) -> Markup {

@@ -9,6 +9,7 @@ use super::headline::Headline;
 use super::html::{Page, render_badge, render_name, render_table_head, render_time_ago, verdict_class};
 use super::incidents;
 use super::signals::render_cluster_value;
+use super::watched_keys::describe_urgent_keys;
 use crate::status::ClusterStatus;
 use crate::status::facts::impact::format_impact;
 use crate::status::facts::paths::encode_path_segment;
@@ -16,7 +17,6 @@ use crate::status::facts::urgency::Urgency;
 use crate::status::facts::verdict::{Verdict, worst_verdict};
 use rce_analysis::poll_result::PollResult;
 use rce_analysis::signals::{Signal, Signals};
-use rce_cluster::model::finding::Severity;
 use rce_cluster::model::plural::{choose_form, format_count};
 
 /// Seconds between two refreshes until a cluster has a result with its own interval.
@@ -83,8 +83,15 @@ pub fn render_start_page(clusters: &[ClusterStatus<'_>], filter: &ClusterFilter,
     };
 
     let title = format!("{} · {unhealthy} of {}", worst.as_str(), format_count(rows.len(), "cluster"));
-    Page { title: &title, verdict: Some(worst), breadcrumb: None, refresh_seconds: Some(refresh), content }
-        .render()
+    Page {
+        title: &title,
+        depth: 0,
+        verdict: Some(worst),
+        breadcrumb: None,
+        refresh_seconds: Some(refresh),
+        content,
+    }
+    .render()
 }
 
 fn render_row(verdict: Verdict, status: &ClusterStatus<'_>) -> Markup {
@@ -121,26 +128,13 @@ fn render_state(result: &PollResult, status: &ClusterStatus<'_>) -> Markup {
     }
 }
 
-/// The headline, and the number of findings by severity without those that are consequences of others.
+/// Renders the headline, what clients notice, and the names of the other problems.
 fn render_headline(result: &PollResult) -> Markup {
-    let causes = result.problems.list_root_causes();
-    let counts = Severity::ALL.into_iter().filter_map(|severity| {
-        let count = causes.iter().filter(|cause| cause.check_result.severity == severity).count();
-        (count > 0).then(|| format!("{count} {}", severity.as_str()))
-    });
-    let counts: Vec<String> = counts.collect();
-
     let headline = Headline::new(result);
-    let others = headline.count_others(result);
-
     html! {
         (headline.render())
-        @if let Some(cause) = causes.first() {
-            div.quiet {
-                (cause.check_result.check.code) " · " (counts.join(", "))
-                @if others > 0 { " · " (format_count(others, "other finding")) }
-                @if let Some(impact) = format_impact(result) { " · " (impact) }
-            }
-        }
+        @if let Some(impact) = format_impact(result) { div.quiet { (impact) "." } }
+        @if let Some(others) = headline.name_others(result) { div.quiet { (others) } }
+        @if let Some(keys) = describe_urgent_keys(&result.view) { div.bad { (keys) } }
     }
 }

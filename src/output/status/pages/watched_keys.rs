@@ -5,13 +5,21 @@ use maud::{Markup, html};
 use super::html::{render_name, render_table_head, truncate};
 use crate::status::facts::watched_keys::{KeyFact, KeyRow, QueueState, describe_further_keys, list_key_rows};
 use rce_cluster::model::cluster_view::ClusterView;
-use rce_cluster::model::plural::choose_form;
+use rce_cluster::model::plural::{choose_form, format_count_with};
 
 /// Keys that the page shows, at most.
 const MAX_KEYS: usize = 100;
 
 /// Up to this number of keys, the section is open even if no key needs attention.
 const MAX_UNFOLDED_KEYS: usize = 20;
+
+/// Writes `2 watched keys need attention`; `None` if no key does.
+pub(super) fn describe_urgent_keys(view: &ClusterView) -> Option<String> {
+    let rows = list_key_rows(view, usize::MAX);
+    let urgent = rows.iter().filter(|row| row.state == QueueState::NeedsAttention).count();
+    (urgent > 0)
+        .then(|| format!("{} attention", format_count_with(urgent, "watched key needs", "watched keys need")))
+}
 
 /// Renders the section, if the cluster has watched keys.
 pub(super) fn render_section(view: &ClusterView) -> Markup {

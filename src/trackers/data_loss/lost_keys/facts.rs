@@ -57,6 +57,14 @@ pub struct DataLoss {
     pub may_be_cache: bool,
 }
 
+/// Most keys of a shard were missing after a restart or a failover, but they are no [`DataLoss`]: they were too few, or a cache.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MinorLoss {
+    pub keys: u64,
+    /// Time of the first poll that showed the new process.
+    pub seen_at: MonotonicTime,
+}
+
 /// How a primary lost its keys.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]

@@ -56,6 +56,9 @@ fn assert_confirmed(checked: &CheckedPoll) {
     assert_eq!(commands(checked, CHECK).len(), 0);
     assert_eq!(is_planned(checked), Some(true));
     assert_eq!(evidence(finding, "uncovered"), "0 ms");
+
+    let page = rce_output::status::render_events_page(&crate::checks::incidents::to_status(checked));
+    assert!(page.contains("<b>planned failover</b>"), "{page}");
 }
 
 #[track_caller]

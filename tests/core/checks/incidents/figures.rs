@@ -58,7 +58,7 @@ fn outage_that_grows_keeps_its_worst_moment() {
     assert!(summary.contains(" UTC (2 min). "), "{summary}");
     assert!(
         summary.ends_with(
-            "At worst all commands failed; about 24,000 requests in total. No shard lost its keys."
+            "At worst all commands failed; about 24,000 requests in total. No shard lost most of its keys."
         ),
         "{summary}"
     );
@@ -154,7 +154,7 @@ fn failed_replica_affects_no_client() {
         json!({ "from": null, "until": null, "seconds": 0.0, "basis": "measured" })
     );
     let summary = incident["summary"].as_str().unwrap();
-    assert!(summary.ends_with("No failed requests were seen. No shard lost its keys."));
+    assert!(summary.ends_with("No failed requests were seen. No shard lost most of its keys."));
 }
 
 #[test]

@@ -42,7 +42,7 @@ fn restore_after_a_split_brain_stays_in_the_record() {
     let status = to_status(&after);
     let incident = &after.0.incidents[0];
     let cluster_page = Page::read(&status::render_cluster_page(&status));
-    assert!(cluster_page.class("last-incident").next().unwrap().text.contains("Work may remain."));
+    assert!(cluster_page.id("incidents").unwrap().text.contains("Work may remain."));
 
     for text in [
         &status::render_incident_markdown(&status, incident),

@@ -29,11 +29,11 @@ fn pages_of_a_healthy_cluster_show_its_last_incident() {
 
     for page in &pages {
         let line = &page.class("last-incident").next().unwrap().text;
-        assert!(line.starts_with("Last incident, 2 min ago: P1 "), "{line}");
-        assert!(line.contains("about 18,000 requests"), "{line}");
+        assert_eq!(line, "Last incident: 2 min ago");
         assert!(page.paths().contains(path.as_str().unwrap()));
     }
     let incidents = &pages[0].id("incidents").unwrap().text;
+    assert!(incidents.contains("about 18,000 requests"), "{incidents}");
     assert!(incidents.contains("For 1 min, at worst 100 % of the slots (measured)."));
 }
 

@@ -169,6 +169,9 @@ fn reshard_is_one_line_and_no_gossip_warning() {
     assert!(headline(&during).starts_with(&format!("Reshard in progress {line}")), "{}", headline(&during));
     assert!(render_text([&during.0].into_iter()).contains(&headline(&during)));
 
+    let signals = page(&poll_until(65, resharding)).id("signals").unwrap().text.clone();
+    assert!(signals.contains("50.0/s") && signals.contains("does not apply in a reshard"), "{signals}");
+
     let after = poll_until(100, resharding);
     assert!(!headline(&after).contains("Reshard"));
     let events = events(&after);

@@ -23,7 +23,7 @@ pub(super) fn compare(context: &Context<'_>, nodes: &[Node<'_>]) -> Option<Findi
     }
 
     let values = counts.iter().map(|(count, nodes)| (describe_count(*count), nodes.clone())).collect();
-    let (text, evidence) = describe_values(&values);
+    let (text, evidence) = describe_values("functions", &values);
     let primaries = list_members(counts.values().flatten().copied());
     let (_, complete) = counts.pop_last()?;
     let are_missing = counts.keys().all(|(libraries, _)| *libraries == 0);

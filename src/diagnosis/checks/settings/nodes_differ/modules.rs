@@ -45,7 +45,7 @@ pub(super) fn compare(sources: &[Node<'_>], nodes: &[Node<'_>]) -> Option<Findin
         lacking.extend(all.iter().filter(|loaded| number(loaded) != newest).map(|(node, _)| *node));
 
         let name = replace_control_characters(name);
-        let (text, nodes) = describe_values(&values);
+        let (text, nodes) = describe_values("modules", &values);
         differences.push(format!("{name} ({text})"));
         evidence.push((name, nodes));
     }

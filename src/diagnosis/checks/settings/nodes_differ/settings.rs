@@ -47,7 +47,7 @@ pub(super) fn compare(context: &Context<'_>, nodes: &[Node<'_>]) -> Option<Findi
         }
 
         if !values.is_empty() {
-            let (text, nodes) = describe_values(&values);
+            let (text, nodes) = describe_values(setting, &values);
             differences.push(format!("{setting} ({text})"));
             evidence.push((setting, nodes));
         }

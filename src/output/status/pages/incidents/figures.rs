@@ -62,7 +62,7 @@ pub(super) fn list_timelines(incident: &Incident) -> [(&'static str, &Timeline);
 }
 
 pub(super) fn describe_omitted(timeline: &Timeline) -> Option<String> {
-    let events = format_count_with(timeline.omitted, "repeated event is", "repeated events are");
+    let events = format_count_with(timeline.omitted, "further event is", "further events are");
     (timeline.omitted > 0).then(|| format!("{events} left out."))
 }
 

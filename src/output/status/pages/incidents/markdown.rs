@@ -3,7 +3,9 @@
 use std::fmt::{self, Write};
 
 use super::figures::{describe_omitted, list_figures, list_timelines};
-use super::follow_ups::{HEADING, NOTHING_LEFT, RESTORE_WARNING, describe_list, describe_origin};
+use super::follow_ups::{
+    HEADING, NO_LOSS_SEEN, NOTHING_LEFT, RESTORE_WARNING, describe_list, describe_origin,
+};
 use crate::status::ClusterStatus;
 use crate::status::facts::text::write_to_string;
 use rce_analysis::incidents::Incident;
@@ -68,6 +70,9 @@ fn write_follow_ups(out: &mut String, incident: &Incident, clock: WallClock) -> 
             continue;
         }
 
+        if step.is_only_possible {
+            writeln!(out, "  {NO_LOSS_SEEN}")?;
+        }
         if step.is_restore() {
             writeln!(out, "  {RESTORE_WARNING}")?;
         }

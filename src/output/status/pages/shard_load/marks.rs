@@ -8,22 +8,18 @@ use itertools::Itertools;
 use maud::{Markup, html};
 
 use crate::status::facts::shards::Shard;
-use crate::status::pages::events::{Ending, group_events, render_events, render_reshard};
+use crate::status::pages::events::{Ending, Length, group_events, render_events, render_reshard};
 use crate::status::pages::html::render_time_ago;
 use crate::status::pages::step_line::draw_vertical_line;
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::event_log::{Event, EventLog, LoggedEvent, NodeChange, TopologyChange};
 use rce_cluster::model::finding::Severity;
-use rce_cluster::model::plural::format_count;
 use rce_cluster::model::time::{MonotonicTime, Now};
 use rce_trackers::load::STEP_SECONDS;
 
 /// Maximum number of marks.
 const MAX_MARKS: usize = 40;
-
-/// Number of marks that are explained without unfolding.
-const MAX_UNFOLDED_MARKS: usize = 6;
 
 /// Number of letters that fit side by side above a chart.
 const MAX_LETTERS: f64 = 14.0;
@@ -87,7 +83,7 @@ impl<'a> Marks<'a> {
         let view = &*result.view;
         let start = history.shard_series.find_start(steps);
         let mut events = history.event_log.newest_first();
-        events.retain(|event| event.seen_at >= start);
+        events.retain(|event| event.happened_at() >= start);
 
         let mut groups = Vec::new();
         let mut seen_problems = BTreeSet::new();
@@ -99,7 +95,8 @@ impl<'a> Marks<'a> {
                 is_repeated = !seen_problems.insert(problem);
             }
 
-            let rank = (is_repeated, MarkKind::from_event(first, &history.event_log), Reverse(first.seen_at));
+            let rank =
+                (is_repeated, MarkKind::from_event(first, &history.event_log), Reverse(first.happened_at()));
             groups.push((rank, group));
         }
         groups.sort_by_key(|(rank, _)| *rank);
@@ -107,7 +104,7 @@ impl<'a> Marks<'a> {
         let mut marks = Vec::new();
         for ((is_repeated, kind, Reverse(at)), group) in groups.into_iter().take(MAX_MARKS) {
             let shards = group.iter().flat_map(|event| list_shards(event, view)).collect();
-            let text = render_events(&group, &history.event_log);
+            let text = render_events(&group, &history.event_log, Length::Short);
             marks.push(Mark { at, kind, is_repeated, shards, text, letter: 'A' });
         }
 
@@ -169,23 +166,18 @@ impl<'a> Marks<'a> {
         }
     }
 
-    /// Renders the list that explains the letters.
+    /// Renders the list that explains the letters. It is folded, because the section "Changes" has the same events.
     pub(super) fn render_legend(&self, now: Now) -> Markup {
-        let (unfolded, folded) = self.marks.split_at(self.marks.len().min(MAX_UNFOLDED_MARKS));
         html! {
-            @if !unfolded.is_empty() { (render_list(unfolded, now)) }
-            @if !folded.is_empty() {
-                details #more-marks { summary { (format_count(folded.len(), "more event")) } (render_list(folded, now)) }
-            }
-        }
-    }
-}
-
-fn render_list(marks: &[Mark<'_>], now: Now) -> Markup {
-    html! {
-        ol.legend {
-            @for mark in marks.iter().sorted_by_key(|mark| mark.at) {
-                li { b.letter.(mark.kind.to_class()) { (mark.letter) } span.when { (render_time_ago(mark.at, now)) } (mark.text) }
+            @if !self.marks.is_empty() {
+                details #more-marks {
+                    summary { "What the letters stand for" }
+                    ol.legend {
+                        @for mark in self.marks.iter().sorted_by_key(|mark| mark.at) {
+                            li { b.letter.(mark.kind.to_class()) { (mark.letter) } span.when { (render_time_ago(mark.at, now)) } (mark.text) }
+                        }
+                    }
+                }
             }
         }
     }

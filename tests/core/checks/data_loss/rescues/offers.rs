@@ -65,36 +65,61 @@ fn read_cluster_page(checked: &CheckedPoll) -> String {
     status::render_cluster_page(&to_status(checked))
 }
 
-fn has_offer(checked: &CheckedPoll) -> bool {
-    let page = Page::read(&read_cluster_page(checked));
-    page.id("remaining").is_some_and(|section| section.text.contains("repair restore"))
+/// Where a restore stands after its finding has ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Offer {
+    OnPage,
+    /// It is only a folded note in the record of the incident.
+    InRecord,
+    Nowhere,
+}
+
+fn find_offer(checked: &CheckedPoll) -> Offer {
+    let has_restore =
+        |html: &str, id| Page::read(html).id(id).is_some_and(|it| it.text.contains("repair restore"));
+    if has_restore(&read_cluster_page(checked), "remaining") {
+        return Offer::OnPage;
+    }
+
+    let mut records =
+        checked.0.incidents.iter().map(|it| status::render_incident_page(&to_status(checked), it));
+    if records.any(|record| has_restore(&record, "possible-restores")) {
+        Offer::InRecord
+    } else {
+        Offer::Nowhere
+    }
 }
 
 #[test]
 fn offer_ends_when_a_silent_primary_returns_without_writes_of_its_own() {
-    // What the primary has done, whether the offer stays, and the change.
-    let returns: [(&str, bool, Change); 10] = [
-        ("pings", false, |it| it),
-        ("a write", true, write),
-        ("replicated writes and a ping", false, |it| write(it).offset("m1", START + PING)),
-        ("pings, and a sync between two polls", false, sync),
-        ("a write, and a sync between two polls", true, |it| sync(write(it))),
-        ("a start from an older file", false, |it| load(it, START - 900)),
-        ("a start from a newer file", true, |it| load(it, START + 900)),
-        ("a start from an AOF", true, |it| load(it, START - 900).info("m1", "aof_enabled", "1")),
-        ("pings, and a flush of its successor", true, |it| run(it, "r1", "flushall")),
-        ("pings, and its shard has lost slots", true, take_slots),
+    // What the primary has done, where the restore stands afterwards, and the change.
+    let returns: [(&str, Offer, Change); 10] = [
+        ("pings", Offer::Nowhere, |it| it),
+        ("a write", Offer::OnPage, write),
+        ("replicated writes and a ping", Offer::Nowhere, |it| write(it).offset("m1", START + PING)),
+        ("pings, and a sync between two polls", Offer::Nowhere, sync),
+        ("a write, and a sync between two polls", Offer::InRecord, |it| sync(write(it))),
+        ("a start from an older file", Offer::Nowhere, |it| load(it, START - 900)),
+        ("a start from a newer file", Offer::OnPage, |it| load(it, START + 900)),
+        ("a start from an AOF", Offer::InRecord, |it| load(it, START - 900).info("m1", "aof_enabled", "1")),
+        ("pings, and a flush of its successor", Offer::InRecord, |it| run(it, "r1", "flushall")),
+        ("pings, and its shard has lost slots", Offer::OnPage, take_slots),
     ];
 
-    for (what, stays, change) in returns {
+    let mut wrong = Vec::new();
+    for (what, expected, change) in returns {
         let mut timeline = watch_writes();
         assert!(is_rescued(&timeline.poll(&silent(), 16), "node_failed"), "{what}");
 
         timeline.poll(&change(waiting()), 1);
         let synced = timeline.poll(&sync(change(waiting())), 4);
 
-        assert_eq!(has_offer(&synced), stays, "{what}");
+        let offer = find_offer(&synced);
+        if offer != expected {
+            wrong.push((what, offer));
+        }
     }
+    assert_eq!(wrong, []);
 }
 
 #[test]
@@ -119,12 +144,12 @@ fn record_shows_no_work_and_no_warning_after_the_offer_has_ended() {
 fn second_absence_without_writes_does_not_end_the_offer_of_the_first() {
     let mut timeline = watch_writes();
     let synced = sync(write(waiting()));
-    timeline.poll(&silent(), 5);
+    timeline.poll(&silent(), 16);
     timeline.poll(&synced, 2);
 
     timeline.poll(&failed(synced.clone(), "m1").black_hole("m1"), 5);
 
-    assert!(has_offer(&timeline.poll(&synced, 4)));
+    assert_eq!(find_offer(&timeline.poll(&synced, 4)), Offer::InRecord);
 }
 
 #[test]
@@ -135,7 +160,7 @@ fn older_file_does_not_end_the_offer_of_keys_that_were_saved_from_memory() {
     let restarted = load(waiting(), START - 900);
     timeline.poll(&restarted, 1);
 
-    assert!(has_offer(&timeline.poll(&sync(restarted), 4)));
+    assert_eq!(find_offer(&timeline.poll(&sync(restarted), 4)), Offer::OnPage);
 }
 
 #[test]
