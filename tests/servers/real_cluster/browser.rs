@@ -162,6 +162,9 @@ fn check_hung_node(stage: &BrowserTest, cluster: &Cluster) {
     cluster.stop(node);
     stage.browser.until("the matrix shows the hanging node", "document.querySelector('.matrix .silent')");
     stage.wait_for_finding("node_failed");
+    // The matrix is folded once all nodes agree on the failure.
+    stage.browser.until("the matrix is folded", "document.querySelector('#views-folded')");
+    stage.browser.eval("document.querySelector('#views-folded').open = true");
     let views = stage.browser.text("#views");
     assert!(views.contains(&format!("{node}\tunreachable: no complete reply within 900 ms")), "{views}");
     assert!(stage.browser.text("#shards").contains("unreachable: timeout"));

@@ -102,7 +102,7 @@ fn offer_ends_when_a_silent_primary_returns_without_writes_of_its_own() {
         ("a start from an older file", Offer::Nowhere, |it| load(it, START - 900)),
         ("a start from a newer file", Offer::OnPage, |it| load(it, START + 900)),
         ("a start from an AOF", Offer::InRecord, |it| load(it, START - 900).info("m1", "aof_enabled", "1")),
-        ("pings, and a flush of its successor", Offer::InRecord, |it| run(it, "r1", "flushall")),
+        ("pings, and a flush of its successor", Offer::OnPage, |it| run(it, "r1", "flushall")),
         ("pings, and its shard has lost slots", Offer::OnPage, take_slots),
     ];
 
