@@ -12,6 +12,7 @@ mod harm;
 mod incident;
 mod joining;
 mod losses;
+mod observed_losses;
 mod request_sum;
 mod restore_reasons;
 mod samples;

@@ -1,7 +1,7 @@
 //! Decides whether the replies give a reason for a restore. A restore brings deleted keys back, so the page of a cluster offers one only for
 //! a loss that was observed, or for a copy with writes of its own. Any other restore is a mere possibility.
 
-use super::losses::list_losses;
+use super::observed_losses::list_losses;
 use super::samples::LOOKBACK;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::time::MonotonicTime;
