@@ -65,7 +65,24 @@ pub fn add_lag(cluster: Cluster, bytes: u64) -> Cluster {
 
 /// Polls the cluster `orders` every `interval` seconds until `end`, and returns the last result. `cluster` makes the state of a second.
 pub fn poll_until(end: u64, interval: u64, cluster: impl Fn(u64) -> Cluster) -> PollResult {
+    poll_with(Analyzer::new(), end, interval, cluster)
+}
+
+/// Like [`poll_until`], and each node also replies to 100 PINGs between two polls. The slowest of them takes about a millisecond.
+pub fn poll_with_pings(end: u64, interval: u64, cluster: impl Fn(u64) -> Cluster) -> PollResult {
     let mut analyzer = Analyzer::new();
+    analyzer.add_to_snapshot = Some(Box::new(|snapshot| {
+        snapshot.pings.times = (1..=100).map(|rank| Duration::from_micros(150 + 800 / rank)).collect();
+    }));
+    poll_with(analyzer, end, interval, cluster)
+}
+
+fn poll_with(
+    mut analyzer: Analyzer,
+    end: u64,
+    interval: u64,
+    cluster: impl Fn(u64) -> Cluster,
+) -> PollResult {
     analyzer.setup.cluster = "orders".into();
     analyzer.setup.interval = Duration::from_secs(interval);
 

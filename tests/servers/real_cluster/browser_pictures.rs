@@ -9,7 +9,7 @@ use common::browser::Browser;
 use common::exporter::Exporter;
 use common::real_servers::free_port;
 use common::simulated_cluster::Cluster;
-use common::working_cluster::{MB, add_lag, poll_until, simulate_work};
+use common::working_cluster::{MB, add_lag, poll_until, poll_with_pings, simulate_work};
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::cluster_nodes::FailureFlag;
 use rce_output::status::{ClusterStatus, render_cluster_page, render_incident_page};
@@ -74,7 +74,7 @@ fn first_screen_has_the_four_signals_or_the_first_command_of_a_p1() {
     let lagging = |second: u64| add_lag(work(second), second.saturating_sub(END - 420) * MB / 20);
     let dying = |second| if second < END - 120 { work(second) } else { lose_third_shard(work(second)) };
     let situations = [
-        ("healthy", "ok", "#signals", poll_until(END, 30, work)),
+        ("healthy", "ok", "#signals", poll_with_pings(END, 30, work)),
         ("lagging-replica", "P2", "#signals", poll_until(END, 30, lagging)),
         ("dead-shard", "P1", ".command", poll_until(END, 30, dying)),
         ("100-shards", "ok", "#signals", poll_until(240, 60, |second| simulate_work(100, second))),
