@@ -112,9 +112,15 @@ fn fact_of_series(kind: &str, name: &str, labels: &BTreeMap<String, String>) -> 
     format!("{kind} {name} {}", labels.iter().map(label).collect::<Vec<_>>().join(" "))
 }
 
+/// The metric that has the series with this name. Those of a histogram have a suffix.
+fn find_family<'a>(samples: &Samples, name: &'a str) -> &'a str {
+    if samples.kind(name).is_some() { name } else { name.rsplit_once('_').unwrap().0 }
+}
+
 fn facts_of_metrics(exposition: &str) -> BTreeSet<String> {
     let samples = Samples::parse(exposition).unwrap();
-    let fact = |(name, labels, _)| fact_of_series(samples.kind(name).unwrap(), name, labels);
+    let fact =
+        |(name, labels, _)| fact_of_series(samples.kind(find_family(&samples, name)).unwrap(), name, labels);
     samples.iter().map(fact).collect()
 }
 
@@ -133,7 +139,9 @@ fn simulated_cluster_has_every_metric() {
     let names = Vec::from_iter(all_metrics().map(Metric::full_name));
     assert!(!names.is_empty());
 
-    let missing: Vec<_> = names.iter().filter(|name| !exposition.contains(&format!("\n{name}{{"))).collect();
+    let samples = Samples::parse(&exposition).unwrap();
+    let present = BTreeSet::from_iter(samples.iter().map(|(name, _, _)| find_family(&samples, name)));
+    let missing: Vec<_> = names.iter().filter(|name| !present.contains(name.as_str())).collect();
     assert!(missing.is_empty(), "{missing:?}");
 }
 
