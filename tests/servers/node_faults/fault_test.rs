@@ -35,9 +35,12 @@ const LEFT: [&str; 4] = [
     "rediscluster_node_up",
 ];
 
-/// Metrics that a node may also keep while it does not reply: the response time of its last invalid reply, and the lag of a
-/// replica, which its primary reports.
-const MAY_BE_LEFT: [&str; 8] = [
+/// Metrics that a node may also keep while it does not reply: the response time of its last invalid reply, the lag of a
+/// replica, which its primary reports, and the wait of clients, which counts a stall while it lasts.
+const MAY_BE_LEFT: [&str; 11] = [
+    "rediscluster_node_ping_seconds_bucket",
+    "rediscluster_node_ping_seconds_count",
+    "rediscluster_node_ping_seconds_sum",
     "rediscluster_node_finding_start_timestamp_seconds",
     "rediscluster_node_replication_lag_limit_bytes",
     "rediscluster_finding",
