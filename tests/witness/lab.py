@@ -48,7 +48,8 @@ user admin on >{password} ~* &* +@all
 user repl on >{password} +psync +replconf +ping
 user app on >{password} ~* &* +@all -@admin
 user monitor on >{password} resetkeys resetchannels -@all +ping +info +cluster|info +cluster|nodes +cluster|links \
-+config|get +lastsave +time +slowlog|len +latency|latest +latency|histogram +cluster|countkeysinslot +dbsize +client|list +client|setname
++config|get +lastsave +time +slowlog|len +latency|latest +latency|histogram +cluster|countkeysinslot \
++dbsize +client|list +client|setname
 {persistence}
 """
 
