@@ -25,9 +25,9 @@ pub enum CommandKind {
 const SCRIPTS: &str = "eval eval_ro evalsha evalsha_ro fcall fcall_ro";
 
 /// Commands that are no requests, with all their subcommands.
-const OVERHEAD: &str = "acl asking bgrewriteaof bgsave client cluster command commandlog config dbsize debug dump echo failover \
-    hotkeys info lastsave latency lolwut memory migrate module monitor ping psync quit readonly readwrite replconf replicaof \
-    reset restore restore-asking role save select sflush shutdown slaveof slowlog sync time trimslots";
+const OVERHEAD: &str = "acl asking backup bgrewriteaof bgsave client cluster command commandlog config dbsize debug dump echo \
+    failover hotkeys info lastsave latency lolwut memory migrate module monitor ping psync quit readonly readwrite replconf \
+    replicaof reset restore restore-asking role save select sflush shutdown slaveof slowlog sync time trimslots";
 
 /// Subcommands that count as requests although their command does not. Cluster clients cannot work without the map of slots.
 const REQUEST_SUBCOMMANDS: &str = "cluster|shards cluster|slots";
@@ -36,16 +36,17 @@ const OVERHEAD_SUBCOMMANDS: &str = "function|dump function|kill function|list fu
 /// Commands that a primary sends to its replicas, in addition to the writes to keys.
 const ALSO_REPLICATED: &str = "exec flushall flushdb function multi script spublish swapdb";
 
-/// Requests that write to keys.
-const WRITES: &str = "append ardel ardelrange arinsert armset arring arseek arset bitfield bitop blmove blmpop blpop brpop \
-    brpoplpush bzmpop bzpopmax bzpopmin copy decr decrby del delex delifeq expire expireat geoadd georadius \
-    georadiusbymember geosearchstore getdel getex getset hdel hexpire hexpireat hgetdel hgetex hincrby hincrbyfloat hmset \
-    hpersist hpexpire hpexpireat hset hsetex hsetnx incr incrby incrbyfloat increx linsert lmove lmpop lpop lpush lpushx \
-    lrem lset ltrim move mset msetex msetnx persist pexpire pexpireat pfadd pfmerge psetex rename renamenx restore rpop \
-    rpoplpush rpush rpushx sadd sdiffstore set setbit setex setnx setrange sinterstore smove sort spop srem sunionstore \
-    unlink vadd vrem vsetattr xack xackdel xadd xautoclaim xcfgset xclaim xdel xdelex xgroup xidmprecord xnack xreadgroup \
-    xsetid xtrim zadd zdiffstore zincrby zinterstore zmpop zpopmax zpopmin zrangestore zrem zremrangebylex zremrangebyrank \
-    zremrangebyscore zunionstore";
+/// Requests that write to keys, up to Redis 8.12 and Valkey 9.2. A command stands for all its subcommands.
+const WRITES: &str = "append ardel ardelrange arinsert armset arring arseek arset bitconvert bitfield bitop bitroarop \
+    bless|clear bless|set blmove blmovem blmpop blpop brpop brpoplpush bzmove bzmpop bzpopmax bzpopmin copy decr decrby \
+    del delex delifeq expire expireat geoadd georadius georadiusbymember geosearchstore getdel getex getset hdel hexpire \
+    hexpireat hgetdel hgetex himport|set hincrby hincrbyfloat hmset hpersist hpexpire hpexpireat hset hsetex hsetnx incr \
+    incrby incrbyfloat increx linsert lmove lmovem lmpop lpop lpush lpushx lrem lset ltrim move mset msetex msetnx \
+    persist pexpire pexpireat pfadd pfmerge phdel phmset phpathdel phset psetex rename renamenx restore rpop rpoplpush \
+    rpush rpushx sadd saddex sdiffstore set setbit setex setnx setrange sexpire sexpireat sinterstore smove sort spersist \
+    spexpire spexpireat spop srem sunionstore unlink vadd vrem vsetattr xack xackdel xadd xautoclaim xcfgset xclaim xdel \
+    xdelex xgroup xidmprecord xnack xreadgroup xsetid xtrim zadd zdiffstore zincrby zinterstore zmove zmovemember zmpop \
+    zpopmax zpopmin zrangestore zrem zremrangebylex zremrangebyrank zremrangebyscore zunionstore";
 
 /// Name endings by which the write commands of modules are recognised, as in `json.set` or `bf.madd`.
 const MODULE_WRITES: &str = "add addnx alter append clear create decrby del forget incrby insert insertnx loadchunk merge \
@@ -153,7 +154,7 @@ impl Borrow<str> for CommandName {
 pub(crate) fn is_write(name: &str) -> bool {
     match name.split_once('.') {
         Some((_, verb)) => MODULE_WRITES.split(' ').any(|ending| verb.to_ascii_lowercase().ends_with(ending)),
-        None => is_listed(WRITES, remove_subcommand(name)),
+        None => is_listed(WRITES, name) || is_listed(WRITES, remove_subcommand(name)),
     }
 }
 
@@ -190,6 +191,16 @@ mod tests {
             kinds.map(|name| CommandName::new(name).kind()),
             [overhead, overhead, request, request, request, CommandKind::Script, CommandKind::Login]
         );
+    }
+
+    #[test]
+    fn command_can_have_subcommands_that_write_and_others_that_do_not() {
+        for name in ["bless|set", "himport|set", "xgroup|create"] {
+            assert!(is_write(name), "{name}");
+        }
+        for name in ["bless|get", "bless", "himport|prepare"] {
+            assert!(!is_write(name), "{name}");
+        }
     }
 
     #[test]
