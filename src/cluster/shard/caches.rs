@@ -1,5 +1,7 @@
 //! Whether a node is a cache. A `maxmemory` with an `allkeys-*` policy declares one. A `volatile-*` policy does not: managed services set it
 //! by default, also for data that must be kept. So it counts only on a node that evicts or is nearly full.
+//!
+//! Keys that `BLESS` protects belong to the cache, too. The command prevents only eviction, and already `MIGRATE` drops its mark.
 
 use crate::model::check_limits::Limits;
 use crate::model::cluster_view::ClusterView;

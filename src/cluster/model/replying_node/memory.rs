@@ -65,8 +65,16 @@ impl Node<'_> {
         (buffers, (used - buffers) as f64 * (1.0 - evictable))
     }
 
-    /// Share of its keys that the node can evict.
+    /// Share of its keys that the node can evict. INFO does not show which blessed keys have a TTL. So with such keys and a
+    /// `volatile-*` policy, the result is an upper limit.
     pub fn evictable_share(&self, policy: &str) -> f64 {
-        Eviction::parse(policy).measure_share(self.snapshot.count_keys().unwrap_or_default())
+        let by_policy = Eviction::parse(policy).measure_share(self.snapshot.count_keys().unwrap_or_default());
+        by_policy.min(1.0 - self.blessed_share())
+    }
+
+    /// Share of its keys that `BLESS` protects from eviction. Redis has that command since 8.12.
+    pub fn blessed_share(&self) -> f64 {
+        let (keys, _) = self.snapshot.count_keys().unwrap_or_default();
+        self.amount("blessed_keys").min(keys) as f64 / keys.max(1) as f64
     }
 }

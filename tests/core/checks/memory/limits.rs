@@ -49,6 +49,27 @@ fn memory_near_maxmemory_is_reported() {
 }
 
 #[test]
+fn cache_is_exhausted_if_most_of_its_keys_are_blessed() {
+    for policy in ["allkeys-lru", "volatile-lru"] {
+        let poll = |blessed: &str| {
+            let cache =
+                healthy().info("m2", "maxmemory_policy", policy).info("m2", "used_memory", "990000000");
+            poll_once(&cache.info("m2", "db0", "keys=1000,expires=1000").info("m2", "blessed_keys", blessed))
+        };
+
+        assert!(poll("500").is_clear("memory_exhaustion"), "{policy}");
+        let summary = poll("900").finding("memory_exhaustion").summary();
+        assert!(summary.contains("BLESS protects 90 % of its keys from eviction"), "{summary}");
+    }
+
+    let full = healthy().info("m2", "used_memory", "990000000").info("m2", "blessed_keys", "5");
+    assert!(
+        !poll_once(&full).finding("memory_exhaustion").summary().contains("BLESS"),
+        "the policy is the cause"
+    );
+}
+
+#[test]
 fn exhausted_memory_of_a_host_is_reported() {
     let crowd = |rss: &str, one_host: bool| {
         let mut cluster = healthy();
