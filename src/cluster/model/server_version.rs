@@ -57,6 +57,9 @@ pub enum Feature {
 /// The versions of Redis that have lost [`Feature::SafeNoTouch`].
 const FAULTY_NO_TOUCH: Range<ServerVersion> = ServerVersion([7, 5, 0])..ServerVersion([8, 4, 0]);
 
+/// The first version with [`Feature::LagWithoutRemovedEntries`] in each release line of Valkey before 9.2.
+const VALKEY_LAG_BACKPORTS: [[u32; 3]; 5] = [[7, 2, 16], [8, 0, 13], [8, 1, 12], [9, 0, 8], [9, 1, 4]];
+
 impl Feature {
     /// Whether the server of this reply has the feature; `None` if it reports no version.
     pub fn is_in(self, info: &Info) -> Option<bool> {
@@ -70,7 +73,7 @@ impl Feature {
                 (Some((7, 2)), Some((7, 2)))
             }
             Self::SafeNoTouch => (Some((7, 2)), Some((9, 0))),
-            Self::LagWithoutRemovedEntries => (Some((7, 2)), None),
+            Self::LagWithoutRemovedEntries => (Some((7, 2)), Some((9, 2))),
             Self::SkippedEntriesCountAsRead => (Some((7, 4)), Some((8, 1))),
             Self::LightPublishMessages | Self::ReplicatedSlotMarks => (None, Some((8, 0))),
             Self::HashTableForEachSlot => (Some((7, 4)), Some((8, 0))),
@@ -79,11 +82,19 @@ impl Feature {
             Self::KindsOfSlotStats => (Some((8, 6)), None),
         };
 
-        let (version, since) = match info.text("valkey_version") {
+        let valkey_version = info.text("valkey_version");
+        let (version, since) = match valkey_version {
             Some(version) => (version, since_valkey),
             None => (info.text("redis_version")?, since_redis),
         };
         let version: ServerVersion = version.parse().ok()?;
+        if matches!(self, Self::LagWithoutRemovedEntries)
+            && valkey_version.is_some()
+            && VALKEY_LAG_BACKPORTS.iter().any(|first| version.0[..2] == first[..2] && version.0 >= *first)
+        {
+            return Some(true);
+        }
+
         let is_in_gap = matches!(self, Self::SafeNoTouch) && FAULTY_NO_TOUCH.contains(&version);
         Some(!is_in_gap && since.is_some_and(|(major, minor)| version >= ServerVersion([major, minor, 0])))
     }
@@ -130,6 +141,18 @@ mod tests {
             ["redis_version:7.0.15", "redis_version:8.0.6", "redis_version:8.2.1", "valkey_version:8.1.1"]
         {
             assert!(!is_safe(line), "{line}");
+        }
+    }
+
+    #[test]
+    fn each_release_line_of_valkey_has_its_own_first_version_with_the_corrected_lag() {
+        let is_corrected = |line: &str| Feature::LagWithoutRemovedEntries.is_in(&Info::parse(line)).unwrap();
+
+        for version in ["8.1.12", "9.1.4", "9.1.10", "9.2.0"] {
+            assert!(is_corrected(&format!("valkey_version:{version}")), "{version}");
+        }
+        for version in ["8.1.11", "9.0.7", "9.1.3"] {
+            assert!(!is_corrected(&format!("valkey_version:{version}")), "{version}");
         }
     }
 
