@@ -125,7 +125,7 @@ fn build_peak_table() -> Panel {
         .about(
             "The highest values of any node of each shard in the time range. Choose a range with your \
              busiest day. *Of limit*: the share of maxmemory, or of the memory of the host. With one of N \
-             shards fewer, the others get N / (N - 1) times their load: 40 % on 3 shards become 60 % on 2.",
+             shards fewer, the others get N / (N - 1) times their load: 45 % on 4 shards become 60 % on 3.",
         )
         .query(format!("topk by (redis_shard) (1, {})", max("redis_shard, redis_node", last_primary)))
         .label("Primary", 0, NODE_LINK, "redis_node")

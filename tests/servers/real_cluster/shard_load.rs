@@ -42,11 +42,11 @@ fn page_json_and_check_name_a_costly_command_on_a_replica_and_the_waits() {
 
     assert_eq!(read_shard(&exporter)["replica_commands"].as_array().unwrap().len(), 1);
     let page = read(&format!("/clusters/{CLUSTER}"));
-    for text in ["of a replica", "Longest PING", "&lt;reports&gt;", "not in the samples"] {
+    for text in ["of a replica", "Longest PING", "&lt;reports&gt;", "not explained"] {
         assert!(page.contains(text), "{text}");
     }
     let (_, report) = run(&["check", "--format", "text", "--exporter", &exporter.address]);
-    for text in ["WAIT P99", "EVAL_RO", "<reports>", "not in the samples"] {
+    for text in ["WAIT P99", "EVAL_RO", "<reports>", "not explained"] {
         assert!(report.contains(text), "{text}:\n{report}");
     }
 }

@@ -88,7 +88,7 @@ impl<'a> Usage<'a> {
         }
 
         if let Some(bytes) = self.keys.unexplained_bytes {
-            rows.push(vec!["not in the samples".to_owned(), String::new(), format_bytes(bytes as u64)]);
+            rows.push(vec!["not explained".to_owned(), String::new(), format_bytes(bytes as u64)]);
         }
         rows
     }
