@@ -147,6 +147,7 @@ impl ReplyRoom {
     }
 
     /// How many keys one `CLUSTER GETKEYSINSLOT` may list.
+    /// That is 50,000, and fewer on a node with less than about 32 MB of room for replies.
     pub fn choose_listed_keys(self) -> u64 {
         LISTED_KEYS.min(self.choose_batch_bytes() / NAME_BYTES)
     }

@@ -70,6 +70,9 @@ impl RequestSum {
     }
 
     /// The upper limit; `None` if there is none.
+    ///
+    /// For example, there is none if clients cannot connect, or if slow replies or lost packets may cause timeouts. There is also none if
+    /// a shard failed before the exporter started, because the earlier rate of that shard is unknown.
     pub fn most(&self) -> Option<f64> {
         (!self.is_incomplete && !self.has_unlimited_timeouts).then_some(self.most)
     }

@@ -5,6 +5,8 @@
 //!
 //! For unassigned slots, the order is the opposite if the node is a primary that was replaced. Its `nodes.conf` still lists its former
 //! slots, and it gets each of them that has no owner when it returns.
+//!
+//! A replica that takes over the slots of its own shard does not wait for nodes that are down.
 
 use super::{Presence, find_root};
 use crate::model::cluster_view::{ClusterView, Member, find_owner_that_lacks};

@@ -1,4 +1,7 @@
 //! Runs the probes of one cluster on a single task.
+//!
+//! Probes that run together wait for each other. So in a large cluster, the time of a probe includes some milliseconds of the exporter's
+//! own work.
 
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;

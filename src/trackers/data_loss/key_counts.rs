@@ -12,6 +12,7 @@ use rce_cluster::shard::find_cached_keys;
 const MIN_TIME_TO_LIVE: f64 = 600.0;
 
 /// The keys of a node, without those that it treats as a cache.
+/// The last reply before a loss decides which of the lost keys were a cache.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct KeyCounts {
     /// Whether the node is used as a cache for all of its keys.

@@ -343,6 +343,8 @@ impl WatchedFailover {
     /// If the previous primary is back and nobody uses it, only the fall beyond that of the other shards counts. For example, with a
     /// `failover_traffic_ratio` of 0.5, if the other shards have 60 % of their earlier commands, this shard must have less than 30 %. In
     /// all other cases the other shards prove nothing, because clients that wait for one node send less to all nodes.
+    ///
+    /// If the load falls in the half minute before a failover, that can look like clients that have not found the new primary.
     fn is_missing(&self, age: f64, other_commands: f64, limits: &Limits) -> bool {
         if self.has_returned || self.enough_since.is_some() {
             return false;

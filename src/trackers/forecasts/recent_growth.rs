@@ -32,6 +32,7 @@ const PAUSE_FACTOR: f64 = 2.0;
 const FALL_SHARE: f64 = 0.05;
 
 /// The share of the limit by which the usage must exceed a passed peak. Below that, the growth is taken for the next tooth of a sawtooth.
+/// No peak is known after a start of the exporter. So the first tooth looks like a node that fills, and can end a hold.
 const PEAK_MARGIN: f64 = 0.03;
 
 /// A peak above this share of the limit came too close to it to excuse the next rise.

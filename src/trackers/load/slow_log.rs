@@ -76,6 +76,7 @@ pub(super) struct SlowLogTracker {
 
 impl SlowLogTracker {
     /// Starts again after a restart of the node, because a new process numbers its entries from 0. The total so far stays.
+    /// The entries that the restart has deleted before they were read are never counted.
     pub(super) fn follow_restart(&mut self) {
         if self.last_due.is_some() {
             *self = Self { position: LogPosition::NextId(0), total: self.total, ..Self::default() };

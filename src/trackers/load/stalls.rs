@@ -108,6 +108,7 @@ impl RecentStalls {
     }
 
     /// Adds and counts the recent stalls that the slow log of a node shows, and that are not known yet.
+    /// These stalls can be older than the first poll, so the command `check` finds them, too.
     pub(super) fn add_slow_log(
         &mut self,
         view: &ClusterView,

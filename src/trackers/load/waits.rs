@@ -154,6 +154,7 @@ impl Waits {
     }
 
     /// Adds a wait that no PING has measured, from the times of the queries. It replaces the waits that it overlaps.
+    /// The new wait keeps their earliest start, so the stall of a frozen host counts from the first PING that waited.
     fn add_late_query(&mut self, start: MonotonicTime, end: MonotonicTime) {
         let mut wait = Wait { replied_at: MonotonicTime::default(), start, end, scope: Scope::NodeOrPath };
         while let Some(part) = self.new.pop_if(|other| other.end > start) {

@@ -3,6 +3,9 @@
 //!
 //! Keys also leave a slot when they expire, are evicted or are deleted. So fewer keys count as progress of a migration by SETSLOT only if
 //! the source has also sent keys, and the target has stored some.
+//!
+//! The servers count the calls of `MIGRATE` for all slots together. Without INFO commandstats, an open connection of `MIGRATE` shows that
+//! the source sends keys. That sign is missing if polls are more than ten seconds apart, so expired keys then look like progress, too.
 
 use std::collections::BTreeMap;
 

@@ -6,6 +6,8 @@
 //! replaced the requests.
 //!
 //! A forgotten client can have so many refusals that those of the applications hardly show. So any rise is a P2 if the requests collapse with it.
+//!
+//! An exporter that starts during a lockout without a state file has seen no fall of the requests. So it reports only a P3.
 
 use super::facts::{COLLAPSED, CommandRates, ErrorLevel, Failure, divide};
 use super::fall::has_fallen;

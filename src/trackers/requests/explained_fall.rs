@@ -7,6 +7,9 @@
 //! - The other shards still have more than half of their requests.
 //! - Clients back off: they call the failing commands less than half as often as usual.
 //! - The node lacks the script, the function library or the command.
+//!
+//! A worker that sleeps after an expected error, such as "no such key", looks like a client that backs off. The user must list the
+//! command of such a worker in `ignored_error_commands`.
 
 use super::baseline::{Level, MIN_USUAL_REQUESTS};
 use super::facts::CommandRates;

@@ -261,7 +261,7 @@ pub struct NodeRequests {
     /// Whether some clients wait for the node or do not reach it, so that its requests do not show what applications want.
     pub is_impaired: bool,
     /// Whether there is a sign that requests hang or do not arrive, so that missing requests count as failed. Slow replies are no
-    /// such sign.
+    /// such sign. Neither are lookups of the slot map, because many libraries repeat them while they are idle.
     pub loses_requests: bool,
     /// For each error code that shows a bad state of the server, such as `OOM`, since when the node has been refusing requests with it.
     pub refusing_since: Vec<(&'static str, MonotonicTime)>,

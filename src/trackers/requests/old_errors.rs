@@ -5,6 +5,7 @@
 //! whole cluster, or that of a single node with many errors if that is higher.
 //!
 //! Errors do not count as old if the successful requests fell when they rose: see `fall`.
+//! Refusals are never old. Neither are errors about a missing script, function library or command.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -26,6 +26,7 @@ const MAX_EQUAL_POLLS: usize = 4;
 
 /// Findings about the past, which no reply shows any more: the check, and the situation if it is only one.
 const PAST_EVENTS: [(&str, &str); 22] = [
+    // These checks report events.
     ("node_stalled", ""),
     ("keys_flushed", ""),
     ("failover_happened", ""),
@@ -33,6 +34,7 @@ const PAST_EVENTS: [(&str, &str); 22] = [
     ("resync_loop", ""),
     ("slots_flapping", ""),
     ("slots_interrupted", ""),
+    // A forecast needs a history. The end of a certificate is the exception, because one poll shows it.
     ("full_within_days", ""),
     ("full_within_hours", "memory_grows"),
     ("full_within_hours", "client_buffers"),
@@ -40,6 +42,7 @@ const PAST_EVENTS: [(&str, &str); 22] = [
     ("full_within_hours", "replica_buffers"),
     ("full_within_hours", "settings"),
     ("full_within_hours", "connections_grow"),
+    // Only the history shows that the node was forgotten.
     ("nodes_misplaced", "forgotten_node_is_back"),
     // The counter of rejected clients has grown before the first poll.
     ("clients_rejected", ""),

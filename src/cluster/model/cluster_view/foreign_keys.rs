@@ -1,6 +1,9 @@
 //! Detects nodes that hold the keys of another shard. A replica that comes from another shard keeps the keys of that shard until its
 //! first sync, and the servers can elect it meanwhile. It is recognised by its replication id, which is still that of its former
 //! primary.
+//!
+//! So the exporter must have seen that primary. A replica that restarts with an AOF gets a new replication id, and is no longer
+//! recognised.
 
 use itertools::Itertools;
 

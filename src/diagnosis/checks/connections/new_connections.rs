@@ -74,6 +74,9 @@ pub(in crate::checks) fn is_at_connection_limit(context: &Context<'_>, member: &
 }
 
 /// How a node confirms that it takes no new clients; `None` if it takes them, or does not confirm it.
+///
+/// Each cause except an expired certificate needs the counters of the node, which only an earlier connection can read. The command
+/// `check` has no such connection, so it can confirm only an expired certificate.
 pub(in crate::checks) fn find_refusal(context: &Context<'_>, member: &Member) -> Option<ConnectionRefusal> {
     let failure =
         find_connect_failure(context, member).filter(|failure| !failure.cause.is_login_failure())?;

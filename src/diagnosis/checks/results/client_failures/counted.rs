@@ -61,6 +61,9 @@ pub(super) fn count_errors(node: &ServingNode<'_>) -> f64 {
 /// Detects that clients repeat their failed requests: there are far more errors than missing successful requests. For example, if the
 /// successful requests fall from 1000 to 800 per second and there are 1000 errors per second, each failed request was sent about five
 /// times. Returns the share of the errors that are certainly different requests, or `None` without such repetitions.
+///
+/// A request that succeeds only in a much later attempt counts as failed, too. If the load changes at about the same time, the
+/// repetitions can go unnoticed.
 fn limit_by_fall(before: RateBeforeFault, latest: &RequestRates, errors: f64) -> Option<f64> {
     let fall = before.likely - latest.successful;
     let chance = 2.0 * compute_deviation(before.likely, latest.seconds);

@@ -103,6 +103,9 @@ pub(super) fn measure_spread(context: &Context<'_>, away: &AwayNodes<'_>) -> f64
 
 /// Names the zones of a group, or else its hosts, such as `zone b`. Returns the text and the number of places. Returns `None` if another
 /// node there still replies, or if there are too many places.
+///
+/// Only Valkey reports zones, and a dead node reports none. The command `check` knows no earlier reply, so it can name a zone only if the
+/// nodes of the group still reply.
 pub(super) fn name_places<'a>(context: &Context<'a>, away: &AwayNodes<'a>) -> Option<(String, usize)> {
     name_places_by(away, "zone", |node| last_zone(context, node))
         .or_else(|| name_places_by(away, "host", |node| find_host(context.view, node)))
