@@ -27,7 +27,7 @@ mod compare {
 
 use compare::instructions::{count_among_clusters, count_poll_and_scrape};
 use compare::large_cluster;
-use measure::table::{Table, figure, publish, updates};
+use measure::table::{Table, figure};
 use rce_daemon::run::open_files_limit::raise_limit;
 
 fn main() {
@@ -76,7 +76,4 @@ fn main() {
 
     println!();
     table.print();
-    if updates() {
-        publish("compare", &table.markdown());
-    }
 }

@@ -62,8 +62,8 @@ def measure_panels(prometheus: Process, dashboard: str, seconds: int) -> Counter
     return costs
 
 
-def measure_dashboard(program: str, nodes: int, minutes: int, old_commit: str) -> Iterator[Row]:
-    """Lets Prometheus scrape a simulated cluster for some minutes, and compares the dashboard with that of another commit."""
+def measure_dashboard(program: str, nodes: int, minutes: int, old_commit: str | None) -> Iterator[Row]:
+    """Lets Prometheus scrape a simulated cluster for some minutes, and measures the dashboard. It can compare another commit."""
     with ExitStack() as stack:
         directory = stack.enter_context(tempfile.TemporaryDirectory())
         exporter = start(stack, [program, write_config(Simulator(stack, "--nodes", str(nodes)).seeds)], stdout=subprocess.DEVNULL)
@@ -74,11 +74,12 @@ def measure_dashboard(program: str, nodes: int, minutes: int, old_commit: str) -
 
         time.sleep(60 * minutes)
         assert exporter.poll() is None
-        old_dashboard = subprocess.check_output(["git", "-C", str(ROOT), "show", f"{old_commit}:{DASHBOARD}"], text=True)
-        old = measure_panels(prometheus, old_dashboard, 60 * minutes)
+        size = f"{nodes} nodes"
         new = measure_panels(prometheus, (ROOT / DASHBOARD).read_text(), 60 * minutes)
+        ((title, highest),) = new.most_common(1)
+        yield Row(f"CPU time of the costliest panel, *{title}*", size, highest / 1e6, "the whole dashboard", new.total() / 1e6)
 
-    ((title, highest),) = new.most_common(1)
-    size = f"{nodes} nodes"
-    yield Row("CPU time of the cluster dashboard", size, new.total() / 1e6, f"that of {old_commit}", old.total() / 1e6)
-    yield Row(f"its costliest panel, *{title}*", size, highest / 1e6, "the whole dashboard", new.total() / 1e6)
+        if old_commit:
+            old_dashboard = subprocess.check_output(["git", "-C", str(ROOT), "show", f"{old_commit}:{DASHBOARD}"], text=True)
+            old = measure_panels(prometheus, old_dashboard, 60 * minutes)
+            yield Row("CPU time of the dashboard", size, new.total() / 1e6, f"that of {old_commit}", old.total() / 1e6)

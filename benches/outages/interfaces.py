@@ -88,9 +88,7 @@ def main() -> None:
     parser.add_argument("program", help="a release build of the exporter")
     parser.add_argument("--tables", nargs="+", choices=TABLES, default=list(TABLES))
     parser.add_argument("--minutes", type=int, default=10, help="the history of the dashboard")
-    parser.add_argument(
-        "--old", default="c4bd3554", metavar="COMMIT", help="the dashboard to compare with; the default is 0.12.0"
-    )
+    parser.add_argument("--old", metavar="COMMIT", help="also compare the dashboard with that of this commit")
     parser.add_argument("--inside", action="store_true", help=argparse.SUPPRESS)
     options = parser.parse_args()
     options.program = os.path.abspath(shutil.which(options.program) or parser.error(f"cannot run {options.program}"))
