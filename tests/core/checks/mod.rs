@@ -34,6 +34,7 @@ mod replication;
 mod requests;
 mod settings;
 mod slots;
+mod state_size;
 mod steps;
 mod timeline;
 mod worst_findings;
