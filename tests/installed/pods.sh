@@ -47,7 +47,7 @@ prepare() {
   import_exporter "$previous" "$(sed -n 's/^version: //p' "$PREVIOUS/chart/Chart.yaml")"
   import_exporter "$previous" stable
   import_exporter "$PROGRAM" "$(sed -n 's/^version: //p' deploy/helm/redis-cluster-exporter/Chart.yaml)"
-  add_programs "$WORK/image" redis-server redis-cli bash sh cat getent grep sleep tee timeout
+  add_programs "$WORK/image" redis-server redis-cli bash sh cat getent grep head sleep tee timeout
   import_image "$WORK/image" localhost/redis:1 '{ "Env": ["PATH=/bin"] }'
   create_certificates "$WORK/secrets" "DNS:$SERVICE,DNS:*.$SERVICE"
   ln -s "$PWD/deploy" "$WORK/deploy"
