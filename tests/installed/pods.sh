@@ -111,7 +111,7 @@ run_pasted() {
 
 # print_page: the text of the status page, with each command on a line of its own after a dollar sign
 print_page() {
-  curl -sf "$URL/clusters/orders" | sed 's/<div class="command"><code>\([^<]*\)/\n$ \1\n/g' | sed 's/<[^>]*>//g'
+  curl -sf "$URL/clusters/orders" | sed 's/<div class="command">/\n$ /g; s/<button class="copy"/\n&/g' | sed 's/<[^>]*>//g'
 }
 
 is_whole() {
