@@ -59,8 +59,8 @@ pub fn count_fitting(memory: MemoryUse, bounds: &[u64]) -> Result<usize, u64> {
     let Some(room) = measure_spare_room(memory) else { return Ok(bounds.len()) };
     let count = count_within(bounds.iter().copied(), room / PARTS_OF_ROOM);
 
-    let (keys, expiring_keys) = memory.keys;
-    let tables = measure_new_table(keys, count as u64) + measure_new_table(expiring_keys, count as u64);
+    let keys = memory.keys;
+    let tables = measure_new_table(keys.all, count as u64) + measure_new_table(keys.with_ttl, count as u64);
     let needed = bounds[..count].iter().sum::<u64>() + tables;
     if needed > room { Err(needed) } else { Ok(count) }
 }
@@ -115,12 +115,14 @@ pub(super) fn has_evicted(info: &Info) -> bool {
 mod tests {
     use super::*;
     use rce_cluster::model::eviction::Eviction::NoKeys;
+    use rce_cluster::model::eviction::StoredKeys;
 
     /// A server that has these bytes of room, in addition to what stays free.
     fn with_room(room: u64, keys: u64) -> MemoryUse {
         let limit = 1 << 30;
         let used = limit - MAX_RESERVED - room;
-        MemoryUse { used, limit: Some(limit), eviction: NoKeys, keys: (keys, 600), allowed_ratio: None }
+        let keys = StoredKeys { all: keys, with_ttl: 600, blessed: 0 };
+        MemoryUse { used, limit: Some(limit), eviction: NoKeys, keys, allowed_ratio: None }
     }
 
     #[test]

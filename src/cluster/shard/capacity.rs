@@ -5,9 +5,9 @@ use super::liveness::is_serving;
 use super::missing_keys::find_missing_keys;
 use crate::model::check_limits::Limits;
 use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::eviction::Eviction;
+use crate::model::eviction::{Eviction, StoredKeys};
 use crate::model::formats::{format_bytes, format_keys};
-use crate::model::info::{Info, sum_databases};
+use crate::model::info::Info;
 use crate::model::plural::format_count;
 
 /// The margin around `maxmemory`, as a divisor: 20 means 5 %. The used memory of a full cache and of its replicas varies by that much.
@@ -25,8 +25,7 @@ pub struct MemoryUse {
     /// `maxmemory`; `None` without a limit.
     pub limit: Option<u64>,
     pub eviction: Eviction,
-    /// The number of all keys, and the number of keys with a TTL.
-    pub keys: (u64, u64),
+    pub keys: StoredKeys,
     /// The configured `limits.memory_used_ratio`; `None` for the default.
     pub allowed_ratio: Option<f64>,
 }
@@ -38,7 +37,7 @@ impl MemoryUse {
             used: info.unsigned("used_memory")?.saturating_sub(not_counted),
             limit: info.unsigned("maxmemory").filter(|limit| *limit > 0),
             eviction: Eviction::from_info(info).unwrap_or(Eviction::NoKeys),
-            keys: (sum_databases(info, "keys"), sum_databases(info, "expires")),
+            keys: StoredKeys::from_info(info),
             allowed_ratio: None,
         })
     }

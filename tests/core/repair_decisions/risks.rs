@@ -35,6 +35,7 @@ fn handover_needs_a_replica_that_serves_as_well_as_its_primary() {
 
     for (cluster, harm) in [
         (shard((0, cache), (50, cache)), "would evict about 30,"),
+        (shard((0, cache), (50, cache)).info("r1", "blessed_keys", "55000"), "would refuse writes"),
         (shard((200, store), (50, store)), "would refuse writes"),
         (shard((70, cache), (70, cache)).info("m1", "used_memory", "30000000"), "would evict about"),
         (shard((100, cache), (100, store)), "would refuse writes"),

@@ -2,7 +2,7 @@
 
 use super::Node;
 use super::buffer_kinds::BufferKind;
-use crate::model::eviction::Eviction;
+use crate::model::eviction::{Eviction, StoredKeys};
 
 impl Node<'_> {
     /// The `maxmemory` of the node, in bytes; `None` if it has no limit.
@@ -65,16 +65,14 @@ impl Node<'_> {
         (buffers, (used - buffers) as f64 * (1.0 - evictable))
     }
 
-    /// Share of its keys that the node can evict. INFO does not show which blessed keys have a TTL. So with such keys and a
-    /// `volatile-*` policy, the result is an upper limit.
+    /// Share of its keys that the node can evict.
     pub fn evictable_share(&self, policy: &str) -> f64 {
-        let by_policy = Eviction::parse(policy).measure_share(self.snapshot.count_keys().unwrap_or_default());
-        by_policy.min(1.0 - self.blessed_share())
+        Eviction::parse(policy).measure_share(self.stored_keys())
     }
 
-    /// Share of its keys that `BLESS` protects from eviction. Redis has that command since 8.12.
-    pub fn blessed_share(&self) -> f64 {
-        let (keys, _) = self.snapshot.count_keys().unwrap_or_default();
-        self.amount("blessed_keys").min(keys) as f64 / keys.max(1) as f64
+    /// Uses the databases that the snapshot has parsed already, because each poll asks for them.
+    pub fn stored_keys(&self) -> StoredKeys {
+        let (all, with_ttl) = self.snapshot.count_keys().unwrap_or_default();
+        StoredKeys { all, with_ttl, blessed: self.amount("blessed_keys") }
     }
 }

@@ -143,14 +143,13 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
 
 /// What a node does at its limit if it can evict this share of its keys, as a sentence without its full stop.
 fn describe_eviction(node: Node<'_>, policy: &str, evictable: f64, has_mostly_buffers: bool) -> String {
-    let blessed = node.blessed_share();
-    let is_limited_by_bless = blessed > 0.0 && evictable >= 1.0 - blessed;
-    if is_limited_by_bless && !has_mostly_buffers {
-        let share = blessed * 100.0;
+    let (eviction, keys) = (Eviction::parse(policy), node.stored_keys());
+    if eviction.is_limited_by_bless(keys) && !has_mostly_buffers {
+        let share = keys.blessed_share() * 100.0;
         format!(
             "BLESS protects {share:.0} % of its keys from eviction ({policy}), so it can run out of memory"
         )
-    } else if evictable <= 0.0 && Eviction::parse(policy) == Eviction::KeysWithTtl {
+    } else if evictable <= 0.0 && eviction == Eviction::KeysWithTtl {
         match node.amount("evicted_keys") {
             0 => format!(
                 "None of its keys has a TTL, so it evicts nothing ({policy}) and refuses writes when full"
