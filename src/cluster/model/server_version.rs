@@ -54,49 +54,47 @@ pub enum Feature {
     SkippedEntriesCountAsRead,
 }
 
-/// The versions of Redis that have lost [`Feature::SafeNoTouch`].
-const FAULTY_NO_TOUCH: Range<ServerVersion> = ServerVersion([7, 5, 0])..ServerVersion([8, 4, 0]);
+/// The end of a range that includes all later versions.
+const FUTURE: [u32; 3] = [u32::MAX; 3];
 
-/// The first version with [`Feature::LagWithoutRemovedEntries`] in each release line of Valkey before 9.2.
-const VALKEY_LAG_BACKPORTS: [[u32; 3]; 5] = [[7, 2, 16], [8, 0, 13], [8, 1, 12], [9, 0, 8], [9, 1, 4]];
+/// Valkey has corrected the lag in 9.2, and in a patch of each earlier release line.
+const VALKEY_WITH_CORRECTED_LAG: [Range<[u32; 3]>; 5] = [
+    [7, 2, 16]..[8, 0, 0],
+    [8, 0, 13]..[8, 1, 0],
+    [8, 1, 12]..[9, 0, 0],
+    [9, 0, 8]..[9, 1, 0],
+    [9, 1, 4]..FUTURE,
+];
 
 impl Feature {
     /// Whether the server of this reply has the feature; `None` if it reports no version.
     pub fn is_in(self, info: &Info) -> Option<bool> {
-        let (since_redis, since_valkey) = match self {
+        let since = |major, minor| [major, minor, 0]..FUTURE;
+        let (in_redis, in_valkey): (&[_], &[_]) = match self {
             Self::SeveralSettings
             | Self::ExpiryTimes
             | Self::SlotRanges
             | Self::ShardedChannels
-            | Self::ReadPatterns => (Some((7, 0)), Some((7, 2))),
+            | Self::ReadPatterns => (&[since(7, 0)], &[since(7, 2)]),
             Self::ShardIds | Self::PortForEachProtocol | Self::ReplicatedSlotLoss | Self::NoTouch => {
-                (Some((7, 2)), Some((7, 2)))
+                (&[since(7, 2)], &[since(7, 2)])
             }
-            Self::SafeNoTouch => (Some((7, 2)), Some((9, 0))),
-            Self::LagWithoutRemovedEntries => (Some((7, 2)), Some((9, 2))),
-            Self::SkippedEntriesCountAsRead => (Some((7, 4)), Some((8, 1))),
-            Self::LightPublishMessages | Self::ReplicatedSlotMarks => (None, Some((8, 0))),
-            Self::HashTableForEachSlot => (Some((7, 4)), Some((8, 0))),
-            Self::SlotMigrationLog => (None, Some((9, 0))),
-            Self::HiddenForeignKeys => (Some((8, 4)), None),
-            Self::KindsOfSlotStats => (Some((8, 6)), None),
+            Self::SafeNoTouch => (&[[7, 2, 0]..[7, 5, 0], since(8, 4)], &[since(9, 0)]),
+            Self::LagWithoutRemovedEntries => (&[since(7, 2)], &VALKEY_WITH_CORRECTED_LAG),
+            Self::SkippedEntriesCountAsRead => (&[since(7, 4)], &[since(8, 1)]),
+            Self::LightPublishMessages | Self::ReplicatedSlotMarks => (&[], &[since(8, 0)]),
+            Self::HashTableForEachSlot => (&[since(7, 4)], &[since(8, 0)]),
+            Self::SlotMigrationLog => (&[], &[since(9, 0)]),
+            Self::HiddenForeignKeys => (&[since(8, 4)], &[]),
+            Self::KindsOfSlotStats => (&[since(8, 6)], &[]),
         };
 
-        let valkey_version = info.text("valkey_version");
-        let (version, since) = match valkey_version {
-            Some(version) => (version, since_valkey),
-            None => (info.text("redis_version")?, since_redis),
+        let (version, ranges) = match info.text("valkey_version") {
+            Some(version) => (version, in_valkey),
+            None => (info.text("redis_version")?, in_redis),
         };
-        let version: ServerVersion = version.parse().ok()?;
-        if matches!(self, Self::LagWithoutRemovedEntries)
-            && valkey_version.is_some()
-            && VALKEY_LAG_BACKPORTS.iter().any(|first| version.0[..2] == first[..2] && version.0 >= *first)
-        {
-            return Some(true);
-        }
-
-        let is_in_gap = matches!(self, Self::SafeNoTouch) && FAULTY_NO_TOUCH.contains(&version);
-        Some(!is_in_gap && since.is_some_and(|(major, minor)| version >= ServerVersion([major, minor, 0])))
+        let ServerVersion(version) = version.parse().ok()?;
+        Some(ranges.iter().any(|range| range.contains(&version)))
     }
 }
 
