@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use rce_cluster::model::address::{Address, Target};
 use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::event_log::EventLog;
 
 use super::timeline::{Timeline, failed};
 use common::simulated_cluster::Cluster;
@@ -55,8 +56,11 @@ fn replace_servers(timeline: &mut Timeline, numbers: Range<u64>) -> usize {
 fn state_file_stops_growing_while_nodes_are_replaced() {
     let mut timeline = Timeline::new();
 
-    // By then, the lists of events and of incidents are full.
     let full = replace_servers(&mut timeline, 10..400);
+    let result = timeline.poll(&build_cluster(400), 1).0;
+    assert_eq!(result.history.event_log.newest_first().len(), 4 * EventLog::MAX_PER_GROUP);
+    assert!(result.incidents.len() >= 30, "{} incidents", result.incidents.len());
+
     let later = replace_servers(&mut timeline, 400..700);
 
     // The histories for forecasts still grow. Keeping only the id of each departed node would add 12 kB.
