@@ -146,8 +146,7 @@ impl ReplyRoom {
         SCANNED_KEYS.min((self.choose_batch_bytes() / key_bytes) as usize)
     }
 
-    /// How many keys one `CLUSTER GETKEYSINSLOT` may list.
-    /// That is 50,000, and fewer on a node with less than about 32 MB of room for replies.
+    /// How many keys one `CLUSTER GETKEYSINSLOT` may list. A node with little room for replies gets fewer.
     pub fn choose_listed_keys(self) -> u64 {
         LISTED_KEYS.min(self.choose_batch_bytes() / NAME_BYTES)
     }

@@ -113,7 +113,7 @@ fn cluster_metrics_are_those_of_a_healthy_cluster() {
         assert_eq!(samples.kind(name), Some("counter"), "{name}");
     }
 
-    // The manual gives 1,518. A busy machine adds series for stalls, slow commands and their findings.
+    // See the series in docs/reference/scaling.md. A busy machine adds series for stalls, slow commands and their findings.
     assert!(samples.series() < 1600, "{} series for six nodes", samples.series());
 }
 
