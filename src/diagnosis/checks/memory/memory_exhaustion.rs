@@ -143,7 +143,9 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
 
 /// What a node does at its limit if it can evict this share of its keys, as a sentence without its full stop.
 fn describe_eviction(node: Node<'_>, policy: &str, evictable: f64, has_mostly_buffers: bool) -> String {
-    let (eviction, keys) = (Eviction::parse(policy), node.stored_keys());
+    let eviction = Eviction::parse(policy);
+    let keys = node.stored_keys();
+
     if eviction.is_limited_by_bless(keys) && !has_mostly_buffers {
         let share = keys.blessed_share() * 100.0;
         format!(
