@@ -5,7 +5,7 @@
 #   configMapGenerator:
 #     - { name: redis-cluster-exporter, behavior: replace, files: [config.yaml] }
 #   images:
-#     - { name: redis-cluster-exporter, newName: registry.example/redis-cluster-exporter, newTag: "0.13.0" }
+#     - { name: redis-cluster-exporter, newName: registry.example/redis-cluster-exporter, newTag: "0.14.0" }
 #
 # ServiceMonitor and PrometheusRule need the Prometheus Operator.
 apiVersion: kustomize.config.k8s.io/v1beta1
@@ -30,4 +30,4 @@ labels:
     includeTemplates: true
 images:
   - name: redis-cluster-exporter
-    newTag: "0.13.0"
+    newTag: "0.14.0"

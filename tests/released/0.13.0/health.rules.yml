@@ -23,7 +23,8 @@ groups:
     rules:
 
       # Condition: rediscluster_check_firing{check="cluster_unreachable"} is 1, and rediscluster_up is 0, when no node replies to
-      # the exporter, or only a few incompletely. rediscluster_node_ask_error{error} shows the kind of error for each node.
+      # the exporter. A few nodes with incomplete replies do not change that. rediscluster_node_ask_error{error} shows the kind of
+      # error for each node.
       # The alert has the label together if at least three, and at least half, of the exporter's clusters are unreachable. The
       # network of the exporter is then a probable cause.
       # If the nodes only reject the login of the exporter, or the exporter does not trust their certificates, view_incomplete fires
@@ -267,9 +268,10 @@ groups:
 
       # Condition: rediscluster_check_firing{check="memory_exhaustion"} is 1 in two cases:
       # - A primary is close to its maxmemory, and cannot evict enough keys to make room.
-      # - The nodes on one host together use almost all memory of that host. A maxmemory excuses that up to 95 %, and only while the
-      #   RSS stands still.
+      # - The nodes on one host together use almost all memory of that host. If they have a maxmemory and their RSS does not grow,
+      #   they may use 95 %.
       # The threshold for both cases is limits.memory_used_ratio (default 0.8).
+      # The default hold ends early if the memory will be full within two minutes.
       # Default limits: memory_used_ratio 0.8, host_memory_bytes (not set).
       # Hold: 5m, unless checks.memory_exhaustion.hold is set.
       # Metrics: rediscluster_node_memory_used_bytes, rediscluster_node_memory_limit_bytes.
@@ -329,7 +331,7 @@ groups:
 
       # Condition: rediscluster_check_firing{check="shard_overloaded"} is 1. The main thread of a primary is busy almost all of the
       # time: rediscluster_node_busy_ratio is above limits.busy_ratio (default 0.9). In addition, at least half of its replies to
-      # the exporter take twice as long as usual, and limits.slow_reply_seconds (default 50 ms) longer.
+      # the exporter take twice as long as usual, and at least limits.slow_reply_seconds (default 50 ms) longer.
       # Default limits: slow_reply_seconds 50ms, busy_ratio 0.9.
       # Hold: 2m, unless checks.shard_overloaded.hold is set.
       # Metrics: rediscluster_node_busy_ratio, rediscluster_node_response_seconds.
@@ -409,8 +411,8 @@ groups:
 
       # Condition: rediscluster_check_firing{check="replication_lag"} is 1. A replica is more than limits.replication_lag_bytes
       # (default 10 MB) behind its primary, or a write has been missing on it for more than limits.replication_lag_seconds (default
-      # 30 s). Or it lacks most keys. After a sync, the seconds do not count if the lag will be gone within five minutes, and no
-      # client reads from the replica.
+      # 30 s). Or it lacks most keys. After a sync, the limit in seconds does not apply if the lag will be gone within five minutes,
+      # and no client reads from the replica.
       # Default limits: replication_lag_bytes 10MB, replication_lag_seconds 30s.
       # Hold: 1m, unless checks.replication_lag.hold is set.
       # Metrics: rediscluster_node_replication_lag_bytes, rediscluster_node_replication_lag_seconds.
@@ -593,11 +595,12 @@ groups:
 
       # Condition: rediscluster_check_firing{check="node_slow"} is 1. rediscluster_node_response_seconds shows how long a node takes
       # to reply to the exporter. The alert has five possible reasons:
-      # - A node with clients stalls for 250 ms or more, again and again: at least five times in five minutes, and for
+      # - A node with clients has stalled for 250 ms or more, at least five times in five minutes. The stalls fill
       #   limits.stalled_ratio (default 0.01) of that time. rediscluster_node_stalls_total counts the stalls, and node_stalled has
       #   their fixes.
-      # - Of its last 40 replies, limits.slow_replies_ratio (default 0.1) take twice as long as usual, and limits.slow_reply_seconds
-      #   (default 50 ms) longer. If most nodes are slow and their requests have fallen, suspect the network.
+      # - A share of limits.slow_replies_ratio (default 0.1) of its last 40 replies is slow. A slow reply takes twice as long as
+      #   usual, and at least limits.slow_reply_seconds (default 50 ms) longer. If most nodes are slow and their requests have
+      #   fallen, suspect the network.
       # - Bursts of traffic fill its network link.
       # - The latest reply took longer than limits.node_response_seconds (default 1 s).
       # - The disk is too slow for the AOF. The status page then shows delayed_fsyncs.
@@ -697,9 +700,9 @@ groups:
       # Condition: rediscluster_check_firing{check="orphaned_keys"} is 1. A primary has orphaned keys: keys in slots that it neither
       # owns nor imports. Usually an interrupted slot migration has left them behind. Before Redis 7.2, a replica also keeps the
       # keys of slots that its primary has lost. It is reported until these keys are restored.
-      # The exporter counts the keys once per poll.sweep_interval (default 5 minutes), and limits.orphaned_keys_confirmations
-      # (default 2) counts in a row must find some. It counts only the keys of the first database. If a node has keys in other
-      # databases (Valkey 9), the result of this check is unknown.
+      # The exporter counts the keys once per poll.sweep_interval (default 5 minutes). It must find orphaned keys
+      # limits.orphaned_keys_confirmations (default 2) times in a row. It counts only the keys of the first database. If a node has
+      # keys in other databases (Valkey 9), the result of this check is unknown.
       # Default limits: orphaned_keys_confirmations 2.
       # Hold: 30m, unless checks.orphaned_keys.hold is set.
       # Metrics: rediscluster_finding. Only the status page has the values.
@@ -743,6 +746,7 @@ groups:
       # - The connections of a node use more than limits.clients_ratio (default 0.8) of its maxclients. Clients, replicas and the
       #   links of the cluster bus all count.
       # - The node has rejected connections.
+      # The default hold ends early if the connections will reach the limit within two minutes.
       # When a primary is at its limit and rejects applications, the more urgent alert connections_refused fires.
       # Default limits: clients_ratio 0.8.
       # Hold: 5m, unless checks.clients_near_limit.hold is set.
@@ -830,8 +834,8 @@ groups:
 
       # Condition: rediscluster_check_firing{check="slots_interrupted"} is 1. The same slots have had five short gaps in the last
       # hour. A gap is a time in which no node serves the slots. The check also fires if three manual failovers in ten minutes have
-      # paused writes and timed out. Or a shard has had five handovers in a row, each within three minutes of the one before. Each
-      # restart in the shard excuses two.
+      # paused writes and timed out. Or a shard has had five handovers in a row, each within three minutes of the one before. For
+      # each restart in the shard, two handovers do not count.
       # Default limits: none to configure.
       # Hold: 0s, unless checks.slots_interrupted.hold is set.
       # Metrics: rediscluster_slots_unserved_seconds_total.
@@ -910,8 +914,8 @@ groups:
       # - Applications that could log in before are refused.
       # - Clients do not follow the redirects of a node, or still use a node that was removed from the cluster.
       # - Fewer requests succeed than the minimum under expect in the configuration of the exporter.
-      # A share counts only from limits.errors_per_second (default 0.5) on. Errors of normal operation never count, and those that
-      # are older than the exporter cause client_errors instead.
+      # The shares count only if a node has at least limits.errors_per_second (default 0.5). Errors of normal operation never count.
+      # Errors that began before the exporter started cause client_errors instead.
       # Default limits: expect (not set), failed_requests_ratio 0.05, failed_command_ratio 0.5, errors_per_second 0.5,
       # ignored_error_codes [], ignored_error_commands [].
       # Hold: 2m, unless checks.requests_failing.hold is set.
@@ -994,7 +998,9 @@ groups:
       # Condition: rediscluster_check_firing{check="migration_slow"} is 1 when the same slots have been open for longer than
       # limits.migration_slow_seconds (default 5 minutes). A slot is open while it is being migrated from one primary (the source)
       # to another primary (the target).
-      # Default limits: migration_slow_seconds 5m.
+      # The check also fires when no key of an open slot has moved for 75 seconds, as after an interrupted
+      # redis-cli --cluster reshard.
+      # Default limits: migration_idle_seconds 5m, migration_slow_seconds 5m.
       # Hold: 0s, unless checks.migration_slow.hold is set.
       # Metrics: rediscluster_migration_oldest_start_timestamp_seconds.
       - alert: RedisClusterMigrationSlow
@@ -1004,11 +1010,12 @@ groups:
               and on (redis_cluster) rediscluster_alert{check="migration_slow"} == 0)[10m:15s])
             or ALERTS{check="migration_slow"} and on (redis_cluster) ALERTS{check=~"migration_stalled"} unless on (redis_cluster) rediscluster_alert{check="migration_slow"} == 0) == 1
         labels: { check: migration_slow }
-        annotations: { summary: "Slow slot migration: keys still move, but slots have been open for too long.", <<: *shared }
+        annotations: { summary: "Slow slot migration: slots have been open for too long, or their keys have stopped moving.", <<: *shared }
 
       # Condition: rediscluster_check_firing{check="slots_imbalanced"} is 1. One primary owns more slots than the mean of all
       # primaries, by more than limits.slots_imbalance_ratio. The default is 0.2, which means 20 % above the mean. If the imbalance
       # is intended, raise that limit in the configuration of the exporter.
+      # The check is clear while a slot is migrating, and for 30 seconds after slots have moved.
       # Default limits: slots_imbalance_ratio 0.2.
       # Hold: 6h, unless checks.slots_imbalanced.hold is set.
       # Metrics: rediscluster_node_slots_owned.
@@ -1041,6 +1048,9 @@ groups:
       # maxmemory 0
       #     is reported if: The nodes of a host use more than half of its memory. Or a node uses more than 1 GB, and
       #     limits.host_memory_bytes is not set.
+      # maxmemory
+      #     is reported if: It is above 95 % of the memory of the host or container. The kernel then kills the server before it
+      #     reaches its limit.
       # repl-backlog-size
       #     is reported if: It holds less than limits.backlog_write_seconds (default 1 minute) of writes, and the hosts have memory
       #     for more.
@@ -1187,8 +1197,8 @@ groups:
         annotations: { summary: "Failover: a replica took over the slots of its primary.", <<: *shared }
 
       # Condition: rediscluster_check_firing{check="clock_skew"} is 1 when the clocks of two nodes differ by more than
-      # limits.clock_skew_seconds (default 1 s), or when all were set back. If they only differ from the clock of the exporter, the
-      # note exporter_clock_differs appears.
+      # limits.clock_skew_seconds (default 1 s), or when all clocks were set back. If they only differ from the clock of the
+      # exporter, the note exporter_clock_differs appears.
       # Default limits: clock_skew_seconds 1s.
       # Hold: 10m, unless checks.clock_skew.hold is set.
       # Metrics: rediscluster_node_clock_offset_seconds.
