@@ -40,6 +40,7 @@ LOGIN: dict[str, Any] = dict(
 SCRIPT = "return redis.call('INCR', KEYS[1])"
 LONG_SCRIPT = "for _ = 1, 5 do redis.call('GET', KEYS[1]) end " + SCRIPT
 ATTEMPTS = 3  # on one connection
+WRITING_KINDS = {"store", "store_several", "large", "script", "long_script", "function", "multi"}
 
 
 class Request(NamedTuple):
@@ -268,8 +269,10 @@ class Application:
             return dict(requests=0, failed=0, slow=0, bad_seconds=0, median=None, errors={})
         if not total:
             return dict(requests=0, failed=1, slow=0, bad_seconds=end - start, median=None, errors={"all hang": 1})
+        writes = sum(r.weight for r in requests if r.kind in WRITING_KINDS)
         return dict(
             requests=round(total),
+            failed_writes=round(sum(r.weight for r in failed if r.kind in WRITING_KINDS) / max(writes, 1), 3),
             failed=round(sum(r.weight for r in failed) / total, 3),
             slow=round(sum(r.weight for r in requests if r.seconds > SLOW) / total, 3),
             bad_seconds=len({int(r.at) for r in failed}),

@@ -4,6 +4,7 @@ The measured share of failures counts requests. The share that the exporter stat
 """
 
 import collections
+import itertools
 import statistics
 from collections.abc import Callable
 
@@ -16,6 +17,9 @@ CLAIMS_OF_HARM = {"clients_rejected", "failover_traffic_missing", "node_slow", "
 # The exporter has no sign that tells this from an application with nothing to do.
 INVISIBLE = "net-app-only"
 MAX_STALLED = 0.1  # the share of a phase in which the machine may stall
+RETURNING = "returning-"  # begins the names of the faults that return
+RETURNING_SHARE = 0.05  # of the requests or of the writes of a shard; if so many fail, an alert must be due
+RETURNING_SECONDS = 310  # after which it must be due: five minutes, and the time to poll and to read the alert
 
 
 def harm(shard: Json) -> str | None:
@@ -87,11 +91,32 @@ def needs_probe(record: Json) -> bool:
     return bool(is_claimed) and not hurt_shards(record["after"]) and not hurt_shards(record["end"])
 
 
+def is_returning(record: Json) -> bool:
+    return any(operation["name"].startswith(RETURNING) for operation in record["operations"])
+
+
+def measure_returning_harm(record: Json) -> float:
+    """The highest share of the requests or of the writes that has failed on a shard since the operations."""
+    return float(max(max(shard["failed"], shard.get("failed_writes", 0)) for shard in record["whole"]))
+
+
+def judge_returning(record: Json) -> str:
+    """The whole time of such a run counts, because its end may be healthy. An alert about a smaller share is true, too."""
+    share = measure_returning_harm(record)
+    if not share:
+        return "latent" if record["alerts"] else "harmless"
+    if find_alert_time(record) is not None:
+        return "told"
+    return "MISSED" if share >= RETURNING_SHARE else "passing"
+
+
 def outcome(record: Json) -> str:
     if "broken" in record or record["after"]["stalled"] > MAX_STALLED:
         return "void"
     if hurt_shards(record["before"]):
         return "void" if record["before"]["stalled"] > MAX_STALLED else "HARM"
+    if is_returning(record):
+        return judge_returning(record)
     if hurt_shards(record["end"]):
         return "MISSED" if find_alert_time(record) is None else "told"
     if hurt_shards(record["after"]):
@@ -125,7 +150,9 @@ def describe(record: Json) -> str:
         return f"{lines[0]}\n    affected before the operations: {record['before']['shards']}"
     shards, polls = record["after"]["shards"], record["after"]["polls"]
     seen = collections.Counter(name for p in polls for name in sorted({f"{f['severity']} {f['check']}" for f in p["findings"]}))
-    if result != "harmless":
+    if is_returning(record):
+        lines.append(f"failed since the operations: {measure_returning_harm(record):.1%}")
+    elif result != "harmless":
         measured, stated = shares(record)
         lines.append(
             ", ".join(f"{key} {[shard[key] for shard in shards]}" for key in ("failed", "slow", "lost"))
@@ -152,18 +179,27 @@ def is_visible(record: Json) -> bool:
 
 
 def count_results(records: list[Json]) -> Tally:
-    counts, visible = (collections.Counter(map(outcome, group)) for group in (records, filter(is_visible, records)))
+    counts = collections.Counter(map(outcome, records))
+    steady = collections.Counter(outcome(record) for record in records if is_visible(record) and not is_returning(record))
+    returning = collections.Counter(map(outcome, filter(is_returning, records)))
     false = counts["FALSE-P1"] + counts["FALSE-P2"]
     misses = {
-        "missed alerts": (visible["MISSED"], visible["MISSED"] + visible["told"]),
+        "missed alerts": (steady["MISSED"], steady["MISSED"] + steady["told"]),
+        "missed alerts of faults that return": (returning["MISSED"], returning["MISSED"] + returning["told"]),
         "false alerts": (false, false + counts["harmless"]),
     }
     return Tally(len(records), sum("broken" in record for record in records), counts["void"], counts["HARM"], misses)
 
 
+def summarize_returning(records: list[Json]) -> None:
+    counts = collections.Counter(map(outcome, records))
+    times = sorted(find_alert_time(record) or 0 for record in records if outcome(record) == "told")
+    print(f"faults that return: {dict(counts)}, alert due after {times} s")
+
+
 def summarize(records: list[Json]) -> None:
     by = collections.defaultdict(list)
-    for record in records:
+    for record in itertools.filterfalse(is_returning, records):
         by[outcome(record)].append(record)
     hurt, unhurt = by["told"] + by["MISSED"], by["harmless"] + by["FALSE-P1"] + by["FALSE-P2"]
     missed, told, quiet = ([signals.raised(r) for r in group] for group in (by["MISSED"], by["told"], unhurt))
@@ -196,3 +232,4 @@ def summarize(records: list[Json]) -> None:
     due = ", ".join(f"{sum(time <= 60 * minutes for time in times)} within {minutes} minutes" for minutes in (3, 6))
     print(f"lasting harm {len(counted)} (and {len(hurt) - len(counted)} of {INVISIBLE}), alert due {due}")
     print(f"no harm {len(unhurt)}, false P1 {len(by['FALSE-P1'])}, false P2 {len(by['FALSE-P2'])}")
+    summarize_returning(list(filter(is_returning, records)))

@@ -231,6 +231,16 @@ class Lab:
 
         background(repeat, node.connection(timeout=None))
 
+    def do_recur(self, node: Node, period: str, length: str, begin: str, end: str) -> None:
+        def repeat(connection: AbstractConnection) -> None:
+            while not self.calmed.is_set():
+                for command, pause in (begin, float(length)), (end, float(period) - float(length)):
+                    with contextlib.suppress(redis.RedisError):
+                        ask(connection, *command.split())
+                    time.sleep(pause)
+
+        background(repeat, node.connection())
+
     def do_hold(self, node: Node, count: str, *words: str) -> None:
         for _ in range(int(count)):
             self.held.append(socket.create_connection((node.ip, PORT), 1))

@@ -23,6 +23,9 @@ from limits import add_limit
 HERE = pathlib.Path(__file__).resolve().parent
 SERVERS = ["redis-7.0", "redis-8.8", "valkey-9"]
 TRAFFIC_CHOICES = ["steady"] * 5 + ["rising", "rising", "falling", "falling", "absent"]
+PERIODS = (10, 140)  # the seconds after which a fault returns
+SHARES_OF_PERIOD = (0.06, 0.2)  # for which it lasts
+MAX_LENGTH = 20  # seconds, which is less than any hold
 
 
 def rows(name: str, separator: str | None = None) -> list[list[str]]:
@@ -43,15 +46,24 @@ def draw(dice: random.Random, server: str, name: str, _weight: str, scopes: str,
     targets = dict(primary=[shard], replica=[shard + 3], shard=[shard, shard + 3], primaries=[0, 1, 2], all=list(range(6)))
     steps = re.sub(r"\[(.*?)\]", lambda match: dice.choice(match[1].split(",")), steps)
     steps = re.sub(r"\$(setting|biting)", setting, steps)
+    if name.startswith(judge.RETURNING):
+        period = dice.uniform(*PERIODS)
+        length = min(period * dice.uniform(*SHARES_OF_PERIOD), MAX_LENGTH)
+        steps = steps.replace("$period $length", f"{period:.1f} {length:.1f}")
     return dict(name=name, scope=scope, targets=targets[scope], steps=steps.split(" ; "))
 
 
 def plan(number: int, suite: list[list[str]], args: argparse.Namespace) -> Json:
-    """The first operation is the next scenario of the shuffled suite; one run in five gets a second one."""
+    """The first operation is the next scenario of the shuffled suite; one run in five gets a second one.
+
+    A fault that returns is applied alone, because the alert of another fault would count for it.
+    """
     dice = random.Random(f"{args.seed}/{number}")
     server, scenarios = SERVERS[(number + number // len(suite) * (len(suite) % 3 == 0)) % 3], [suite[number % len(suite)]]
     if dice.random() < 0.2 and not args.only:
         scenarios.append(dice.choice(suite))
+    if any(scenario[0].startswith(judge.RETURNING) for scenario in scenarios):
+        del scenarios[1:]
     return dict(
         id=f"{args.seed}/{number}",
         server=server,

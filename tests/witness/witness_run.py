@@ -205,6 +205,12 @@ def perform(binary: str, folder: pathlib.Path, plan: Json) -> Json:
         return dict(seen, shards=[dict(shard, lost=count) for shard, count in zip(seen["shards"], lost, strict=True)])
 
     record["after"] = record["end"] = note_losses(record["after"])
+    if judge.is_returning(record):
+        while judge.find_alert_time(record) is None and time.monotonic() - began < judge.RETURNING_SECONDS:
+            time.sleep(1)
+        record["whole"] = [application.experience(began, time.monotonic()) for application in applications]
+        return dict(record, last=report(), load=os.getloadavg()[0])
+
     while judge.awaits_alert(record) and time.monotonic() - began < ALERT_SECONDS:
         record["end"] = note_losses(phase(WINDOW))
     record["last"] = report()
