@@ -14,6 +14,10 @@ use rce_cluster::model::time::MonotonicTime;
 /// A wait of at least this many seconds may be much longer than the stall that caused it, because only a later poll has seen its end.
 const INEXACT_WAIT: f64 = 2.0;
 
+/// The most seconds from the last reply to the start of a wait for which all work in between counts as one stall. The PINGs of a small fleet
+/// follow each other within this time. After a pause of the exporter, the last reply is seconds old.
+const MAX_UNSEEN_START: f64 = 0.6;
+
 /// If the main thread was on a CPU for less than this share of a stall, the node lacked CPU time, and its work was not the real cause.
 const MIN_CPU_SHARE: f64 = 0.4;
 
@@ -148,11 +152,22 @@ impl Period<'_> {
     /// Computes the length of the stall that caused a wait, in seconds. A stall begins before the PING that runs into it, so the wait is
     /// too short. The time that the server has `measured` is used instead, as far as it fits between the node's replies. For example, a
     /// wait of 0.6 s with 0.9 s of measured work is a stall of 0.9 s, if the replies around it were at least 0.9 s apart.
+    ///
+    /// If the last reply is much older than the wait, the measured time may be that of many separate calls. Then only the time of a single
+    /// call proves a longer stall.
     fn measure_stall(&self, wait: &Wait, work: &BlockingWork, measured: f64) -> f64 {
         let waited = wait.seconds();
-        // If the node's usual time use is unknown, the measured time may be that of many fast calls. The wait is then the upper limit.
-        let is_exact = work.piece.is_some() || self.calm.is_some();
-        let longest = if is_exact { wait.end.seconds_since(wait.replied_at) } else { waited };
+        let between_replies = wait.end.seconds_since(wait.replied_at).max(waited);
+        let is_start_seen = between_replies <= waited + MAX_UNSEEN_START;
+        let has_blocked_a_poll = waited >= INEXACT_WAIT && !wait.is_measured_by_pings();
+
+        // If the node's usual time use is unknown, the measured time may be that of many fast calls.
+        let is_one_stall = self.calm.is_some() && (is_start_seen || has_blocked_a_poll);
+        let longest = if is_one_stall {
+            between_replies
+        } else {
+            work.piece.unwrap_or(0.0).clamp(waited, between_replies)
+        };
         measured.min(longest).max(if waited < INEXACT_WAIT { waited } else { waited / 2.0 })
     }
 

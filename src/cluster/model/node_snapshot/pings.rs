@@ -38,7 +38,8 @@ impl Pings {
 /// A period in which the exporter waited for a node's reply, and was not paused itself.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Wait {
-    /// Time of the last reply before the wait. It is the earliest time at which a stall can have begun.
+    /// Time of the last reply before the wait. It is the earliest time at which a stall can have begun. It is 0 if only the
+    /// times of the polls have shown the wait.
     pub replied_at: MonotonicTime,
     pub start: MonotonicTime,
     pub end: MonotonicTime,
@@ -48,6 +49,10 @@ pub struct Wait {
 impl Wait {
     pub fn seconds(&self) -> f64 {
         self.end.seconds_since(self.start)
+    }
+
+    pub fn is_measured_by_pings(&self) -> bool {
+        self.replied_at != MonotonicTime::default()
     }
 }
 

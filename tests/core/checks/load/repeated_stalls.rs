@@ -6,7 +6,7 @@ use rce_cluster::model::node_snapshot::pings::Scope::{
     EachConnection, Node, NodeOrPath, OneConnection, Unknown,
 };
 
-use super::workload::Work::{self, Calls, Counter, Cpu, Ping, Queued, Waits};
+use super::workload::Work::{self, Calls, Counter, Cpu, Ping, PingAfterPause, Queued, Waits};
 use super::workload::with;
 use super::{USUAL, Workload, describe, firing};
 use crate::checks::polls::on_all;
@@ -45,6 +45,21 @@ fn fifth_stall_is_a_finding_that_ends_with_the_stalls() {
     assert_eq!(count(checked), [5.0, 3.5]);
 
     assert_eq!(repeat(&mut workload, &USUAL, &FREEZE, 8).is_due("node_slow"), Some(true));
+}
+
+#[test]
+fn pause_of_the_exporter_does_not_join_separate_calls_into_one_stall() {
+    // In each poll interval, so many calls per second take 3 s together. The last call holds up a PING.
+    for calls in [5.0, 1.0] {
+        let mut workload = Workload::new();
+        let work = [Calls("eval", calls, 0.6), Cpu(0.6), PingAfterPause(600)];
+
+        let checked = repeat(&mut workload, &USUAL, &work, 3);
+
+        assert!(checked.is_clear("slots_flapping"), "{calls}");
+        let longest = checked.0.history.loads.iter().flat_map(|load| load.stalls.iter()).map(|it| it.seconds);
+        assert!((0.55..0.65).contains(&longest.fold(0.0, f64::max)), "{calls}");
+    }
 }
 
 #[test]

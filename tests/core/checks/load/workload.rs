@@ -31,6 +31,10 @@ pub(in crate::checks) enum Work {
     Delayed(u64),
     /// A PING waits for so many milliseconds longer than usual, until just after the query was sent.
     Ping(u64, Scope),
+    /// Like `Ping` with a stall of the node, but the exporter has not run for four seconds before that PING.
+    PingAfterPause(u64),
+    /// So many of the 20 PINGs since the last poll wait for so many milliseconds. The others are fast.
+    SlowPings(usize, u64),
     /// So many of the 20 requests of the exporter since the last poll lose a packet.
     Lost(u64),
     /// The exporter has watched keys.
@@ -135,7 +139,8 @@ impl Workload {
             }
             Work::Waits(share) => add("eventloop_duration_sum", "", share * 1e6),
             Work::Counter(field, rate) => add(field, "", rate),
-            Work::Lost(_) | Work::Queued(_) | Work::Delayed(_) | Work::Ping(..) | Work::WatchedKeys => {}
+            Work::Lost(_) | Work::Queued(_) | Work::Delayed(_) | Work::WatchedKeys => {}
+            Work::Ping(..) | Work::PingAfterPause(_) | Work::SlowPings(..) => {}
         }
     }
 }
@@ -147,10 +152,19 @@ fn add_waits(node: &mut NodeSnapshot, work: &[Work]) {
             node.pings.lost = lost;
         }
 
-        let Work::Ping(millis, scope) = *part else { continue };
+        if let Work::SlowPings(count, millis) = *part {
+            node.pings.times = vec![Duration::from_millis(1); 20];
+            node.pings.times[..count].fill(Duration::from_millis(millis));
+        }
+
+        let (millis, scope, unseen_millis) = match *part {
+            Work::Ping(millis, scope) => (millis, scope, 230),
+            Work::PingAfterPause(millis) => (millis, Scope::Node, 4000),
+            _ => continue,
+        };
         let end = node.queried_at.plus(Duration::from_millis(1));
         let start = end.minus(Duration::from_millis(millis + 1));
-        let replied_at = end.minus(Duration::from_millis(millis + 230));
+        let replied_at = end.minus(Duration::from_millis(millis + unseen_millis));
         node.pings.sent = node.pings.sent.max(1);
         node.pings.waits.push(Wait { replied_at, start, end, scope });
     }
