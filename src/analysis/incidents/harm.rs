@@ -67,6 +67,9 @@ pub struct Harm {
     /// Whether replies were delayed, so that requests may have timed out without any server counting them.
     #[serde(default)]
     pub(super) may_have_timeouts: bool,
+    /// The longest wait of clients that was measured, in seconds; 0 if none was.
+    #[serde(default)]
+    pub(super) wait_seconds: f64,
     /// Whether some time of the incident has no samples.
     pub(super) has_gaps: bool,
     /// Whether the failures in the latest polls are still in doubt, so that later polls must confirm or rule them out.
@@ -132,6 +135,7 @@ impl Harm {
 
     pub(super) fn add_timeouts(&mut self, timeouts: Timeouts) {
         self.may_have_timeouts |= timeouts.are_possible;
+        self.wait_seconds = self.wait_seconds.max(timeouts.wait_seconds);
         self.requests.has_unlimited_timeouts |= timeouts.are_unlimited;
     }
 

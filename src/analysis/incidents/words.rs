@@ -4,7 +4,7 @@ use super::harm::Period;
 use super::incident::Incident;
 use super::request_sum::Basis;
 use rce_cluster::model::formats::{
-    format_exact_duration, format_percent, format_rounded_count, format_with_commas,
+    format_exact_duration, format_percent, format_rounded_count, format_short_time, format_with_commas,
 };
 use rce_cluster::model::plural::choose_form;
 use rce_cluster::model::time::{MonotonicTime, WallClock};
@@ -67,17 +67,27 @@ impl Incident {
                 "Short gaps in service took {} in total. {UNSEEN_TIMEOUTS}",
                 format_exact_duration(self.harm.unserved_seconds)
             )
-        } else if self.find_basis_of_time() == Basis::Unknown {
-            "It is not known whether clients were affected.".to_owned()
         } else if self.harm.affected.is_some() {
             self.describe_unserved_slots()
-        } else if self.harm.may_have_timeouts {
-            format!("Replies were delayed. {UNSEEN_TIMEOUTS}")
         } else {
-            "No failed requests were seen.".to_owned()
+            self.describe_service_without_failures()
         };
 
         format!("{}{requests} {}", self.describe_shorter_harm(), self.describe_lost_keys())
+    }
+
+    /// Describes what clients have noticed of an incident in which no request was seen to fail, and all slots were served.
+    fn describe_service_without_failures(&self) -> String {
+        if self.harm.wait_seconds > 0.0 {
+            let wait = format_short_time(self.harm.wait_seconds);
+            format!("Clients waited for replies, at times for {wait}. {UNSEEN_TIMEOUTS}")
+        } else if self.harm.may_have_timeouts {
+            format!("Replies were delayed. {UNSEEN_TIMEOUTS}")
+        } else if self.find_basis_of_time() == Basis::Unknown {
+            "It is not known whether clients were affected.".to_owned()
+        } else {
+            "No failed requests were seen.".to_owned()
+        }
     }
 
     /// Whether the highest share of failing requests may be too low, because the servers do not count the requests that time out in
@@ -307,10 +317,7 @@ impl Incident {
             (Some(_), _) => format!("Clients were affected for {time}."),
             (None, Some(_)) if basis == Basis::Unknown => format!("Slots had no service for {time}."),
             (None, Some(_)) => format!("Slots had no service for {time}, and no failed requests were seen."),
-            (None, None) if basis == Basis::Unknown => {
-                "It is not known whether clients were affected.".to_owned()
-            }
-            (None, None) => "No failed requests were seen.".to_owned(),
+            (None, None) => self.describe_service_without_failures(),
         }
     }
 }

@@ -130,12 +130,15 @@ impl FailedRequests {
 }
 
 /// Whether requests may have timed out, which no server counts.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Timeouts {
     pub are_possible: bool,
     /// Whether no upper bound for the number of timeouts is known, because the delays are lasting. If only stalls delay requests, the
     /// length of the stalls gives such a bound.
     pub are_unlimited: bool,
+    /// The seconds that clients wait for the slowest node; 0 if only the network delays replies.
+    #[serde(default)]
+    pub wait_seconds: f64,
 }
 
 /// The failures in a whole cluster, in one poll.

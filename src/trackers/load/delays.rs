@@ -40,8 +40,13 @@ impl DelayTracker {
         }
         self.held_up.forget_older(now, RECENT_SECONDS);
 
+        let new_stalls = load.new_stalls.iter().filter(|stall| is_recent(stall.before));
+        let longest_stall = new_stalls.map(|stall| stall.seconds).reduce(f64::max);
+        let slow_reply = load.slow_replies.map_or(0.0, |slow| slow.seconds);
+
         Delays {
-            has_new_stall: load.new_stalls.iter().any(|stall| is_recent(stall.before)),
+            has_new_stall: longest_stall.is_some(),
+            wait_seconds: longest_stall.unwrap_or(0.0).max(slow_reply),
             has_recent_stall: load.stalls.last().is_some_and(|stall| is_recent(stall.before)),
             is_lasting: self.held_up.len() >= MIN_HELD_UP || load.slow_replies.is_some(),
         }

@@ -213,7 +213,7 @@ pub struct LinkDelay {
 }
 
 /// What holds up requests, so that they may time out although no server counts an error.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Delays {
     /// Whether this poll has found a stall.
     pub has_new_stall: bool,
@@ -221,6 +221,8 @@ pub struct Delays {
     pub has_recent_stall: bool,
     /// Whether replies are slow, or the network keeps losing or delaying packets. Unlike a stall, that has no measured length.
     pub is_lasting: bool,
+    /// The seconds that clients wait for the node itself: for its longest new stall, or for a typical slow reply. It is 0 without these.
+    pub wait_seconds: f64,
 }
 
 impl Delays {

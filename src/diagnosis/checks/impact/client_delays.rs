@@ -16,6 +16,7 @@ pub fn find_client_delays(view: &ClusterView, history: &HistorySummary) -> Delay
             all.has_new_stall |= load.delays.has_new_stall;
             all.has_recent_stall |= load.delays.has_recent_stall;
             all.is_lasting |= load.delays.is_lasting;
+            all.wait_seconds = all.wait_seconds.max(load.delays.wait_seconds);
         }
     }
     all

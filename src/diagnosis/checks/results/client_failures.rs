@@ -52,6 +52,7 @@ pub fn measure_failures(context: &Context<'_>) -> Option<ClientFailures> {
     all.timeouts = Timeouts {
         are_possible: delays.has_new_stall || delays.is_lasting,
         are_unlimited: delays.is_lasting,
+        wait_seconds: delays.wait_seconds,
     };
 
     let [(_, unassigned), ..] = confirmed_uncovered_slots(context);

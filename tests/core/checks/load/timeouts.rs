@@ -8,7 +8,7 @@ use serde_json::{Value as Json, json};
 
 use super::workload::Work::{self, Calls, Counter, Cpu, Lost, Ping, Queued};
 use super::workload::with;
-use super::{USUAL, Workload};
+use super::{HOT, USUAL, Workload};
 use crate::checks::incidents::{list_incidents, to_status};
 use crate::checks::timeline::failed;
 use common::analyzed_replies::samples;
@@ -192,4 +192,18 @@ fn joined_point_of_a_chart_is_zero_only_if_both_halves_are() {
             assert_eq!(joined[index], expected, "{halves:?} at {index}");
         }
     }
+}
+
+#[test]
+fn end_of_an_overload_states_how_long_clients_have_waited() {
+    let mut workload = Workload::new();
+    assert_eq!(workload.poll(&with(&HOT, &[Queued(320)]), 34).is_due("shard_overloaded"), Some(true));
+
+    let checked = workload.poll(&USUAL, 16);
+
+    let sentence = "Clients waited for replies, at times for 320 ms.";
+    assert!(find_first_record(&checked)["summary"].as_str().unwrap().contains(sentence));
+    let alert = checked.0.alerts.iter().find(|alert| alert.check == "shard_overloaded").unwrap();
+    let message = format!("{:?}", alert.message);
+    assert!(message.contains(sentence), "{message}");
 }
