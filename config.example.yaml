@@ -230,7 +230,7 @@ defaults:
     orphaned_keys_confirmations: 2
     # redirect_storm: number of MOVED and ASK replies that one node may send per second.
     redirects_per_second: 100
-    # requests_failing: fires when this share of a node's requests fails, or this share of its script calls.
+    # requests_failing: fires when this share of a node's requests or script calls fails. Over five minutes, its writes count, too.
     failed_requests_ratio: 0.05
     # requests_failing: fires when this share of the calls of one command fails, if the command worked before.
     failed_command_ratio: 0.5

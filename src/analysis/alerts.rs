@@ -11,6 +11,7 @@ mod ending;
 mod fluctuating_findings;
 mod former_labels;
 mod lasting;
+mod lower_limits;
 mod node_findings;
 mod open_findings;
 mod open_problems;
@@ -49,6 +50,8 @@ pub(crate) struct Alerts {
     #[serde(skip)]
     pub(crate) limits: changed_limits::ChangedLimits,
     #[serde(skip)]
+    pub(crate) alerted: lower_limits::AlertedPlaces,
+    #[serde(skip)]
     pub(crate) worst: worst_findings::WorstFindings,
     pub(crate) open: open_findings::FindingTracker,
     #[serde(default)]
@@ -74,6 +77,7 @@ impl Alerts {
     ) -> Vec<Alert> {
         let poll = description::TextSources::new(problems, view, &self.limits, find_record);
         let mut alerts = self.due.update(&poll, &self.carried, interval);
+        self.alerted.update(problems.check_results(), &alerts, view);
 
         worst_findings::mark_worst_alerts(&mut alerts, &poll);
         text_limit::limit_texts(&mut alerts);

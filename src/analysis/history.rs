@@ -27,7 +27,7 @@ use rce_cluster::parse::blocked_clients::{BlockedClients, ListFailure};
 use rce_cluster::parse::client_names::ConnectionsByName;
 use rce_cluster::parse::latency_histogram::CommandHistogram;
 use rce_cluster::parse::slow_log::SlowLog;
-use rce_diagnosis::checks::CheckResult;
+use rce_diagnosis::checks::{CheckResult, Context};
 use rce_diagnosis::problems::Problems;
 use rce_trackers::failover::ClientListResult;
 use rce_trackers::load::HotSlot;
@@ -117,6 +117,14 @@ impl History {
     ) -> SeparateClusters {
         self.trackers.separate_clusters.update(view, others);
         self.trackers.separate_clusters.clone()
+    }
+
+    /// Adds the findings of due alerts whose values are below their limits, but not yet low enough. After a change of the configuration,
+    /// the new limits alone decide.
+    pub(crate) fn keep_findings_open(&self, check_results: &mut [CheckResult], context: &Context<'_>) {
+        if self.alerts.limits.are_same(context.limits, context.expect) {
+            self.alerts.alerted.keep_findings_open(check_results, context);
+        }
     }
 
     /// Adds the last findings about nodes that do not reply now.

@@ -300,6 +300,7 @@ fn find_problems(
 ) -> Problems {
     let view = context.view;
     let mut check_results = checks::evaluate_all(context, overrides);
+    history.keep_findings_open(&mut check_results, context);
     add_host_names(&mut check_results, view);
     history.add_last_findings(&mut check_results, view);
 

@@ -23,6 +23,7 @@ pub mod hosts;
 pub mod impact;
 pub mod info;
 pub mod key_sample;
+pub mod level;
 pub mod log_message;
 pub mod markdown_escape;
 pub mod migration;

@@ -47,7 +47,7 @@ pub use replication::list_lag_limits;
 pub use results::client_failures::{assume_total_outage, measure_failures};
 pub use results::cluster_impact::measure_cluster_impact;
 pub use results::coverage::find_uncovered_slots;
-pub use results::evaluation::{CheckResult, evaluate_all};
+pub use results::evaluation::{CheckResult, evaluate_all, evaluate_with_lower_limits};
 pub use results::groups::group_findings;
 pub use results::notes::notes;
 pub use results::uncounted_harm::find_uncounted_harm;

@@ -17,6 +17,7 @@ mod saturation;
 mod shard_series;
 mod slot_rates;
 mod slow_log;
+mod slow_pings;
 mod stall_causes;
 mod stalls;
 mod surroundings;

@@ -21,6 +21,7 @@ mod error_priority;
 mod explained_fall;
 mod facts;
 mod failing_redirects;
+mod failure_runs;
 mod fall;
 mod healthy_rates;
 mod ignored_commands;
@@ -43,6 +44,7 @@ pub use facts::{
 };
 pub use failing_redirects::is_idle;
 pub(super) use failing_redirects::list_idle_ends;
+pub use failure_runs::{FailedShare, FailureRun, FailureRuns, RequestKind};
 pub(super) use fall::FallWatch;
 pub use fall::has_fallen;
 pub use healthy_rates::{HealthyRates, OwnerRate};

@@ -19,8 +19,13 @@ pub(crate) struct ChangedLimits {
 }
 
 impl ChangedLimits {
+    /// Whether the last poll had the same limits.
+    pub(crate) fn are_same(&self, limits: &Limits, expect: &Expect) -> bool {
+        self.last.as_ref().is_some_and(|last| last.0 == *limits && last.1 == *expect)
+    }
+
     pub(crate) fn update(&mut self, limits: &Limits, expect: &Expect, now: MonotonicTime) {
-        if self.last.as_ref().is_some_and(|last| last.0 == *limits && last.1 == *expect) {
+        if self.are_same(limits, expect) {
             return;
         }
         let Some(last) = self.last.replace((limits.clone(), *expect)) else { return };

@@ -32,9 +32,11 @@ const MOMENT: Duration = Duration::from_secs(10);
 /// step. A longer time would page for imports that stop well below the limit: at 5 % a minute, the hold ends at 90 %.
 const WARNING_SECONDS: f64 = 120.0;
 
-/// Whether a finding cannot wait for the rest of its hold, because it is about to reach its limit. A configured hold stays whole.
+/// Whether a finding does not wait for the rest of its hold, because it is about to reach its limit or sums up a long period. A configured
+/// hold stays whole.
 pub(super) fn ends_hold_early(result: &CheckResult, finding: &Finding) -> bool {
-    !result.is_hold_configured && finding.seconds_to_limit.is_some_and(|seconds| seconds <= WARNING_SECONDS)
+    let is_near_limit = finding.seconds_to_limit.is_some_and(|seconds| seconds <= WARNING_SECONDS);
+    !result.is_hold_configured && (is_near_limit || finding.covers_hold)
 }
 
 #[derive(Clone, Copy)]

@@ -145,7 +145,7 @@ pub struct Limits {
     /// `redirect_storm`: number of MOVED and ASK replies that one node may send per second.
     #[serde(deserialize_with = "units::number")]
     pub redirects_per_second: f64,
-    /// `requests_failing`: fires when this share of a node's requests fails, or this share of its script calls.
+    /// `requests_failing`: fires when this share of a node's requests or script calls fails. Over five minutes, its writes count, too.
     #[serde(deserialize_with = "units::number")]
     pub failed_requests_ratio: f64,
     /// `requests_failing`: fires when this share of the calls of one command fails.

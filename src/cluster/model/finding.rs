@@ -137,6 +137,8 @@ pub struct Finding {
     pub over_since: Option<MonotonicTime>,
     /// If the finding warns of a limit, the seconds in which the measured growth reaches it. A short time ends the hold of its alert.
     pub seconds_to_limit: Option<f64>,
+    /// Whether the finding sums up a period that proves a lasting problem. Its alert then needs no hold.
+    pub covers_hold: bool,
     /// A specific title for this finding, if the title of its check is too general.
     pub title: Option<&'static str>,
     /// If the finding only reports a consequence of a node's failure: the label of that node, and the time of the consequence.

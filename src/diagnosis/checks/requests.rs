@@ -11,6 +11,7 @@ pub(super) mod redirect_storm;
 mod refusal_rates;
 mod removed_nodes;
 pub(super) mod requests_failing;
+mod spread_failures;
 
 pub(super) use commands_refused::paused_writes::note_possible_pauses;
 pub(super) use failure_causes::find_requests;

@@ -8,11 +8,16 @@
 //! requests fell when the replies became late, and are still low: see `requests::fall`. After a restart, `paths` keeps slow replies from
 //! becoming usual at once.
 //!
+//! Slow replies begin by the polls alone. They end only when the PINGs between the polls are fast, too: see `slow_pings`.
+//!
 //! A node that has been busy ever since the exporter started has no usual time of its own, and gets the longest one of the other
 //! nodes.
 
+use std::time::Duration;
+
 use super::facts::SlowReplies;
 use super::paths::NodePath;
+use super::slow_pings::{RecentPings, SlowPings, compute_chance_of_fast_run};
 use super::stalls::find_tolerated_wait;
 use super::surroundings::{EarlierReplies, Surroundings, is_late};
 use crate::recent::Recent;
@@ -70,6 +75,9 @@ pub(super) struct ReplyTimes {
     /// The start of each period and its shortest time, oldest first.
     shortest: Recent<(MonotonicTime, f64)>,
     slow: Recent<SlowReply>,
+    pings: RecentPings,
+    /// The result of the last query.
+    reported: Option<SlowReplies>,
     /// Since when there have been slow replies in the window.
     slow_since: MonotonicTime,
     /// The number of the last query with a late reply, whether that counted as slow or not.
@@ -91,9 +99,9 @@ impl ReplyTimes {
         EarlierReplies { usual_seconds: self.usual(), has_lost_packets: self.lost != 0 }
     }
 
-    /// Whether at most one recent reply was slow.
+    /// Whether at most one recent reply was slow, and no slow replies are reported.
     pub(super) fn is_calm(&self) -> bool {
-        self.slow.len() < 2
+        self.slow.len() < 2 && self.reported.is_none()
     }
 
     /// Adds the query of this poll, and returns the slow replies if they are too many.
@@ -136,14 +144,43 @@ impl ReplyTimes {
 
         self.queries += 1;
         self.slow.retain(|slow| self.queries - slow.query < WINDOW);
-        if self.slow.is_empty() {
+        if self.slow.is_empty() && self.reported.is_none() {
             self.slow_since = at;
         }
         if is_slow {
             let are_most_nodes_late = surroundings.are_most_late;
             self.slow.push_back(SlowReply { query: self.queries, at, seconds, are_most_nodes_late });
         }
-        self.judge(at, usual, fall, surroundings.limits)
+
+        self.add_pings(snapshot, usual, surroundings);
+        let of_polls = self.judge(at, usual, fall, surroundings.limits);
+        self.reported = of_polls.or_else(|| self.continue_by_pings(snapshot, fall, surroundings.limits));
+        self.reported
+    }
+
+    /// Adds the PINGs before a query. A late PING counts as fast if the network may have delayed it.
+    fn add_pings(&mut self, snapshot: &NodeSnapshot, usual: f64, surroundings: &Surroundings<'_>) {
+        let may_be_network = surroundings.are_most_late || snapshot.pings.lost > 0;
+        for seconds in snapshot.pings.times.iter().map(Duration::as_secs_f64) {
+            let is_slow = !may_be_network && is_late(seconds, usual, surroundings.limits);
+            self.pings.add(is_slow.then_some(seconds));
+        }
+    }
+
+    /// Returns the slow replies that were reported, with the figures of the PINGs, if these show that they go on.
+    fn continue_by_pings(
+        &self,
+        snapshot: &NodeSnapshot,
+        fall: Option<RequestFall>,
+        limits: &Limits,
+    ) -> Option<SlowReplies> {
+        let reported = self.reported?;
+        if snapshot.pings.times.is_empty() {
+            return None;
+        }
+
+        let SlowPings { share, seconds } = self.pings.find_slow(limits.slow_replies_ratio)?;
+        Some(SlowReplies { share, seconds, fall, ..reported })
     }
 
     /// After a restart of the exporter or the node, caps the node's usual response time with the facts stored in `path`, so that slow
@@ -248,8 +285,10 @@ impl ReplyTimes {
         let last = *self.slow.back()?;
         let count = self.slow.len();
         let fast_since = self.queries - last.query;
-        let chance_of_slow = (count - 1) as f64 / (last.query - first.query + 1) as f64;
-        if (1.0 - chance_of_slow).powi(fast_since as i32) < MIN_CHANCE && fast_since > 1 {
+        let earlier = last.query - first.query + 1;
+        if compute_chance_of_fast_run(count, earlier as usize, fast_since as usize) < MIN_CHANCE
+            && fast_since > 1
+        {
             self.slow.clear();
             return None;
         }

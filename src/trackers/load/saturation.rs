@@ -9,9 +9,7 @@
 
 use super::facts::{Activity, NodeLoad};
 use rce_cluster::model::check_limits::Limits;
-
-/// By how much the busy share must fall below its limit to end a saturation.
-const HYSTERESIS: f64 = 0.05;
+use rce_cluster::model::level::Level;
 
 /// On a server that counts waiting for I/O threads as work, commands must take this share of the time for the node to be saturated.
 const MIN_COMMAND_SHARE: f64 = 0.7;
@@ -19,7 +17,7 @@ const MIN_COMMAND_SHARE: f64 = 0.7;
 /// Returns the busy share from which a node counts as saturated. It is lower for a node that was saturated in the last poll, so that the
 /// state does not flap.
 pub(super) fn find_busy_limit(load: &NodeLoad, limits: &Limits) -> f64 {
-    limits.busy_ratio - if load.is_saturated { HYSTERESIS } else { 0.0 }
+    Level::Steady.choose_limit(limits.busy_ratio, load.is_saturated)
 }
 
 /// Whether the main thread is busy for at least the share `limit`. A thread that mostly waits is saturated only if its replies are

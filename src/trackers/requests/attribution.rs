@@ -186,6 +186,7 @@ impl Attribution<'_> {
             0.0
         };
 
+        let refusals = errors.sum(&REPORTED_ELSEWHERE);
         let requests = self.commands.iter().filter(|calls| calls.name.is_request());
         let mut commands = Vec::with_capacity(requests.clone().count());
         for calls in requests {
@@ -200,6 +201,7 @@ impl Attribution<'_> {
                 successful: self.count_successes(calls, failed) / seconds,
                 failed: failed / seconds,
                 failed_calls: (calls.failed - missing).max(0.0) / seconds,
+                refused: self.count_errors(calls).min(refusals) / seconds,
                 has_ever_succeeded: calls.has_ever_succeeded,
             });
         }
@@ -316,11 +318,16 @@ impl Attribution<'_> {
         handled + if is_once_per_script { errors.take(most - handled, &[NOPERM]) } else { 0.0 }
     }
 
+    /// Counts the errors of a command that are certainly no redirects.
+    fn count_errors(&self, calls: &Calls<'_>) -> f64 {
+        calls.failed + (calls.rejected - self.redirects).max(0.0)
+    }
+
     /// Counts the errors of a command that are certainly failed requests. The command is assumed to have got as many of the `explained`
     /// errors as possible. For example, if `EVALSHA` has 50 errors, and 30 `NOSCRIPT` errors were followed by a load, at most 20 failures
     /// are certain.
     fn count_certain_failures(&self, calls: &Calls<'_>, explained: &Explained) -> f64 {
-        let errors = calls.failed + (calls.rejected - self.redirects).max(0.0);
+        let errors = self.count_errors(calls);
         if errors <= 0.0 {
             return 0.0;
         }

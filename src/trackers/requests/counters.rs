@@ -9,7 +9,9 @@ use super::facts::{
     CommandRates, FailingRedirects, NodeRequests, RequestErrors, RequestRates, Successes, divide,
 };
 use super::failing_redirects::{RedirectRates, RedirectTracker};
+use super::failure_runs::FailureHistory;
 use super::ignored_commands::remove_ignored_errors;
+use super::old_errors::OldErrors;
 use super::poll_requests::PollRequests;
 use super::rate_before_fault::Step;
 use super::reading::{Processed, RequestReading};
@@ -50,6 +52,7 @@ pub(super) struct Counters {
     processed: Readings<Processed>,
     replied_at: MonotonicTime,
     poll_requests: PollRequests,
+    failures: FailureHistory,
     /// The successful commands since the previous reply; `None` if this poll does not show them.
     pub(super) step: Option<Step>,
     /// The node's rates of commands and redirects, first since its previous reply, then in the last seconds; `None` without a reply now.
@@ -65,6 +68,7 @@ impl Counters {
         snapshot: &NodeSnapshot,
         reading: &RequestReading,
         baseline: &Baseline,
+        old_errors: &OldErrors,
         limits: &Limits,
     ) {
         self.drop_outdated_readings(snapshot, reading);
@@ -76,7 +80,7 @@ impl Counters {
         if reading.has_commands() && snapshot.command_stats_at != Some(snapshot.queried_at) {
             self.estimate_total(reading, snapshot.queried_at);
         } else if self.readings.since_last(snapshot.queried_at).is_none_or(|(span, _)| span.seconds > 0.0) {
-            self.add_reading(snapshot, reading, baseline, limits);
+            self.add_reading(snapshot, reading, baseline, old_errors, limits);
         }
 
         let seconds = snapshot.queried_at.seconds_since(last_reply);
@@ -154,7 +158,9 @@ impl Counters {
             self.processed.clear();
             self.requests.recent = None;
             self.requests.errors = None;
+            self.requests.failure_runs = None;
             self.poll_requests = PollRequests::default();
+            self.failures = FailureHistory::default();
         } else if continuity == Continuity::Continued {
             return;
         }
@@ -213,6 +219,7 @@ impl Counters {
         snapshot: &NodeSnapshot,
         reading: &RequestReading,
         baseline: &Baseline,
+        old_errors: &OldErrors,
         limits: &Limits,
     ) {
         let Some((step, last)) = self.readings.add(snapshot, snapshot.queried_at, reading.clone(), WINDOW)
@@ -224,6 +231,9 @@ impl Counters {
         let latest = measure_since(&last, step);
         self.counted += (latest.successful * latest.seconds).round();
         self.requests.successful_total = self.requests.successful_total.max(self.counted);
+
+        let runs = self.failures.add_step(snapshot.queried_at, &latest, old_errors, limits);
+        self.requests.failure_runs = runs.map(Arc::new);
 
         let first = self.readings.since_first().filter(|(window, _)| window.seconds > step.seconds);
         let recent = first.map_or_else(|| latest.clone(), |(window, first)| measure_since(first, window));

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use super::failure_runs::FailureRuns;
 use super::rate_before_fault::RateBeforeFault;
 use rce_cluster::model::cluster_view::Member;
 use rce_cluster::model::command_kinds::CommandName;
@@ -71,6 +72,8 @@ pub struct CommandRates {
     /// The calls that ran and returned an error, except for a missing script or function. Unlike `failed`, this includes errors that a
     /// script has caught or that applications expect.
     pub(crate) failed_calls: f64,
+    /// An upper limit of the calls that the node has refused because of its state.
+    pub(crate) refused: f64,
     /// Whether any call has succeeded since the server started.
     pub(crate) has_ever_succeeded: bool,
 }
@@ -250,6 +253,8 @@ pub struct NodeRequests {
     /// The successful requests per second since the node's previous reply, and the seconds since then; `None` without a reply now.
     pub since_last_reply: Option<(f64, f64)>,
     pub errors: Option<RequestErrors>,
+    /// The failures of the last ten minutes; `None` if there were none.
+    pub failure_runs: Option<Arc<FailureRuns>>,
     pub stop: Option<TrafficStop>,
     pub before_fault: Option<RateBeforeFault>,
     pub redirects: Option<FailingRedirects>,

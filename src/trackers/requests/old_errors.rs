@@ -87,6 +87,25 @@ impl NewErrors {
         Self { sum: rates.sum_own_errors(), commands }
     }
 
+    /// The errors of a node, without those of the commands for which `is_old` is true.
+    pub(super) fn without_old(rates: &RequestRates, is_old: impl Fn(&CommandRates) -> bool) -> Self {
+        let Self { sum: all, mut commands } = Self::from_all(rates);
+
+        let mut old_calls = 0.0;
+        for command in commands.iter_mut().filter(|command| command.failed_calls > 0.0 && is_old(command)) {
+            let failed = command.failed.min(command.failed_calls);
+            old_calls += command.failed_calls;
+            command.failed -= failed;
+            command.successful += failed;
+        }
+
+        // The new errors are the highest of three estimates, because each may be too low. Subtracting the old calls removes too much if
+        // some of them were never failed requests. The sum by command misses the errors that cannot be tied to a command.
+        let certain = commands.iter().map(|command| command.failed).sum();
+        let sum = (all - old_calls).max(certain).max(rates.failed_with_known_cause()).min(all);
+        Self { sum, commands }
+    }
+
     /// Lowers the errors to at most `most` per second.
     pub(super) fn limit_to(&mut self, most: f64) {
         self.sum = self.sum.min(most);
@@ -136,42 +155,73 @@ impl OldErrors {
         working: &BTreeMap<CommandName, f32>,
         now: MonotonicTime,
     ) -> NewErrors {
-        let NewErrors { sum: all, mut commands } = NewErrors::from_all(rates);
+        let is_broken =
+            |command: &CommandRates| working.contains_key(&*command.name) && find_share(command) >= ALWAYS;
 
-        let mut old_calls = 0.0;
-        for command in commands.iter_mut().filter(|command| command.failed_calls > 0.0) {
-            let Some(old) = self.shares.get_mut(&*command.name) else { continue };
-            if working.contains_key(&*command.name) && find_share(command) >= ALWAYS {
-                continue;
-            }
-
-            if find_share(command) >= old.share / 2.0 {
+        for command in
+            rates.commands.iter().filter(|command| command.failed_calls > 0.0 && !is_broken(command))
+        {
+            if let Some(old) = self.shares.get_mut(&*command.name)
+                && find_share(command) >= old.share / 2.0
+            {
                 old.seen_at = now;
-            }
-            if is_within_share(command, old.share, rates.seconds) {
-                let failed = command.failed.min(command.failed_calls);
-                old_calls += command.failed_calls;
-                command.failed -= failed;
-                command.successful += failed;
             }
         }
 
-        // The new errors are the highest of three estimates, because each may be too low. Subtracting the old calls removes too much if
-        // some of them were never failed requests. The sum by command misses the errors that cannot be tied to a command.
-        let certain = commands.iter().map(|command| command.failed).sum();
-        let sum = (all - old_calls).max(certain).max(rates.failed_with_known_cause()).min(all);
-        NewErrors { sum, commands }
+        NewErrors::without_old(rates, |command| {
+            !is_broken(command) && self.is_old(&command.name, CallCounts::new(command, rates.seconds))
+        })
+    }
+
+    /// Whether a command had errors before the exporter first saw the cluster.
+    pub(super) fn knows(&self, command: &str) -> bool {
+        self.shares.contains_key(command)
+    }
+
+    /// Finds the commands whose errors are old in the sum of several measurements.
+    pub(super) fn find_old_commands<'a>(
+        &self,
+        measurements: impl Iterator<Item = &'a RequestRates>,
+    ) -> BTreeSet<CommandName> {
+        let mut sums: BTreeMap<&CommandName, CallCounts> = BTreeMap::new();
+        for rates in measurements {
+            for command in &rates.commands {
+                let calls = CallCounts::new(command, rates.seconds);
+                let sum = sums.entry(&command.name).or_default();
+                sum.failed += calls.failed;
+                sum.all += calls.all;
+            }
+        }
+
+        let old = sums.into_iter().filter(|(name, calls)| self.is_old(name, *calls));
+        old.map(|(name, _)| name.clone()).collect()
+    }
+
+    /// Whether at most twice the old share of a command's calls has failed, or no more than chance explains. For example, with an old share
+    /// of 10 %, up to 200 of 1000 calls may fail.
+    fn is_old(&self, command: &str, calls: CallCounts) -> bool {
+        let Some(OldShare { share, .. }) = self.shares.get(command) else { return false };
+
+        let expected = share * calls.all;
+        let by_chance = CHANCE_DEVIATIONS * (expected * (1.0 - share)).sqrt();
+        calls.failed <= expected + expected.max(by_chance)
+    }
+}
+
+/// The calls of one command in some time.
+#[derive(Clone, Copy, Default)]
+struct CallCounts {
+    failed: f64,
+    all: f64,
+}
+
+impl CallCounts {
+    fn new(command: &CommandRates, seconds: f64) -> Self {
+        let failed = command.failed_calls * seconds;
+        Self { failed, all: failed + command.successful * seconds }
     }
 }
 
 fn find_share(command: &CommandRates) -> f64 {
     divide(command.failed_calls, command.failed_calls + command.successful)
-}
-
-/// Whether at most twice the old `share` of a command's calls fails, or no more than chance explains. For example, with an old share of
-/// 10 %, up to 200 of 1000 calls may fail.
-fn is_within_share(command: &CommandRates, share: f64, seconds: f64) -> bool {
-    let expected = share * (command.failed_calls + command.successful) * seconds;
-    let by_chance = CHANCE_DEVIATIONS * (expected * (1.0 - share)).sqrt();
-    command.failed_calls * seconds <= expected + expected.max(by_chance)
 }

@@ -258,7 +258,7 @@ impl RequestTracker {
             if was_unread && !role.has_seen_errors_begin() {
                 lifetimes.add(&reading);
             }
-            counters.add_reply(snapshot, &reading, &role.baseline, limits);
+            counters.add_reply(snapshot, &reading, &role.baseline, &self.old_errors, limits);
         }
 
         self.old_errors.learn(lifetimes, view.polled_at);

@@ -195,6 +195,11 @@ fn is_shown(code: &str, finding: &Finding, full: &PollResult, late: &PollResult)
         return false;
     }
 
+    // Failures that have added up over minutes may have a pause now.
+    if finding.covers_hold {
+        return false;
+    }
+
     // A load is measured over 15 seconds, and slow replies are compared with earlier ones.
     if finding.evidence.iter().any(|(name, _)| *name == "busy") {
         return false;
@@ -261,9 +266,12 @@ fn is_shown(code: &str, finding: &Finding, full: &PollResult, late: &PollResult)
     !is_past_event
 }
 
-/// Whether a finding is open only because it keeps returning. The replies of this poll do not show it.
+/// Whether a finding is open only because it keeps returning, or because its value is not yet far below the limit. The replies of this poll
+/// alone do not show it.
 pub(super) fn is_repeated(finding: &Finding) -> bool {
-    finding.summary().ends_with("the last poll did not show it.")
+    let summary = finding.summary();
+    summary.ends_with("the last poll did not show it.")
+        || summary.contains("has not fallen far enough to end it.")
 }
 
 /// Whether a replica with the keys has had no link since its primary started.

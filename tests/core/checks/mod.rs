@@ -17,6 +17,7 @@ mod impact;
 mod incidents;
 mod laws;
 mod load;
+mod lower_limits;
 mod maintenance;
 mod membership;
 mod memory;

@@ -17,6 +17,7 @@ mod redirects;
 mod refusals;
 mod refused_pings;
 mod repairs;
+mod spread_failures;
 mod stopped_traffic;
 pub(super) mod traffic;
 

@@ -272,11 +272,11 @@ impl CheckAlerts {
             let Some(last_seen) = times.last_seen() else { continue };
             let finding = places.findings.get(place).map(|open| open.finding);
             let planning = finding.map(|finding| finding.planning);
-            let is_near_limit = places.near_limit.contains(place);
+            let ends_early = places.with_early_end.contains(place);
 
             let has_lasted = match result.check.severity {
                 _ if places.observed.is_empty() || planning == Some(Planning::Undecided) => false,
-                Severity::P1 if is_near_limit => true,
+                Severity::P1 if ends_early => true,
                 // While a cluster recovers, its problem can appear in another shard for a moment. That must not page again.
                 Severity::P1 if is_any_due && times.are_brief(hold) => false,
                 // While the alert of the whole cluster is due, a shard that recovers later than the others pages only after a full hold.
@@ -286,7 +286,7 @@ impl CheckAlerts {
                 _ if result.severity == Severity::P3 && finding.is_some_and(|it| reported.covers(it)) => {
                     false
                 }
-                Severity::P2 | Severity::P3 => is_near_limit || times.have_lasted(hold),
+                Severity::P2 | Severity::P3 => ends_early || times.have_lasted(hold),
             };
             let key = (result.severity, place.clone());
             let goes_on = finding.is_some() && self.due.contains_key(&key);

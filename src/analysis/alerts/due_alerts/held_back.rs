@@ -39,7 +39,7 @@ pub(super) fn list_places(
     for (place, OpenFinding { finding, .. }) in &places.findings {
         let key = (result.severity, place.clone());
         let Some(times) = tracked.problems.get(place) else { continue };
-        let is_hold_over = times.have_lasted(hold) || places.near_limit.contains(place);
+        let is_hold_over = times.have_lasted(hold) || places.with_early_end.contains(place);
         if !is_hold_over || tracked.due.contains_key(&key) {
             continue;
         }

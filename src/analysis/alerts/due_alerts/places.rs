@@ -17,8 +17,8 @@ pub(super) struct Places<'a> {
     pub(super) findings: BTreeMap<AlertPlace, OpenFinding<'a>>,
     /// The places whose problem this poll shows. The findings of the others are carried.
     pub(super) observed: BTreeSet<AlertPlace>,
-    /// The observed places whose hold ends early, because they are about to reach a limit.
-    pub(super) near_limit: BTreeSet<AlertPlace>,
+    /// The observed places whose hold ends early.
+    pub(super) with_early_end: BTreeSet<AlertPlace>,
 }
 
 /// Chooses one finding for each place: the first one, unless another one guards the last copy of some keys.
@@ -34,7 +34,7 @@ pub(super) fn group_by_place<'a>(
         if !carried.contains(result.check.code, finding) {
             places.observed.insert(place.clone());
             if ends_hold_early(result, finding) {
-                places.near_limit.insert(place.clone());
+                places.with_early_end.insert(place.clone());
             }
         }
 

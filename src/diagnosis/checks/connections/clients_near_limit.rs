@@ -101,7 +101,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     };
 
     let share = in_use as f64 / limit as f64;
-    let allowed = context.limits.clients_ratio;
+    let allowed = context.choose_limit(Level::Steady, context.limits.clients_ratio);
     let rejected = measure_rejections(context, node);
     let is_near = share > allowed;
     if !is_near {

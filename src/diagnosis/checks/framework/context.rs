@@ -35,6 +35,8 @@ pub struct Context<'a> {
     pub other_clusters: &'a [(Arc<str>, Arc<BTreeSet<NodeId>>)],
     /// How the checks are configured.
     overrides: &'a BTreeMap<String, CheckSettings>,
+    /// Whether the evaluation decides if findings go on that are reported already.
+    has_lower_limits: bool,
     /// The number of voting primaries with a node table in this poll, and the number of all voting primaries. Most checks need both.
     voter_counts: (usize, usize),
     /// `cluster-node-timeout`, in seconds.
@@ -76,6 +78,7 @@ impl<'a> Context<'a> {
             interval,
             other_clusters,
             overrides: const { &BTreeMap::new() },
+            has_lower_limits: false,
             voter_counts: count_voters(view),
             node_timeout: view.node_timeout(),
             hosts: OnceCell::new(),
@@ -118,8 +121,23 @@ impl<'a> Context<'a> {
     /// Returns a copy of this context with another previous poll.
     pub(in crate::checks) fn with_previous<'b>(&'b self, previous: &'b PreviousPoll) -> Context<'b> {
         let Self { view, history, limits, expect, interval, other_clusters, overrides, .. } = *self;
-        Context::new(view, previous, history, limits, expect, interval, other_clusters)
-            .with_overrides(overrides)
+        let context = Context::new(view, previous, history, limits, expect, interval, other_clusters);
+        Context { overrides, has_lower_limits: self.has_lower_limits, ..context }
+    }
+
+    /// Returns a copy of this context for findings that are reported already.
+    pub(in crate::checks) fn with_lower_limits(&self) -> Context<'_> {
+        Context { has_lower_limits: true, ..self.with_previous(self.previous) }
+    }
+
+    /// Returns the limit with which a check compares a measured level: `limit` to begin a finding, and a lower level to end it.
+    pub(in crate::checks) fn choose_limit(&self, level: Level, limit: f64) -> f64 {
+        level.choose_limit(limit, self.has_lower_limits)
+    }
+
+    /// Like [`Self::choose_limit`], for a number of bytes or of events.
+    pub(in crate::checks) fn choose_whole_limit(&self, level: Level, limit: u64) -> u64 {
+        self.choose_limit(level, limit as f64).round() as u64
     }
 
     /// Returns why results about the whole cluster are unknown, or `None` if a majority of the voting primaries replied to CLUSTER NODES.

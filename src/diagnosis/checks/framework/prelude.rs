@@ -23,6 +23,7 @@ pub(in crate::checks) use rce_cluster::model::finding::Fluctuation::{self, Gauge
 pub(in crate::checks) use rce_cluster::model::finding::{Finding, Severity, Subject, role, situation};
 pub(in crate::checks) use rce_cluster::model::formats::{format_bytes, format_seconds};
 pub(in crate::checks) use rce_cluster::model::grouping::group_by;
+pub(in crate::checks) use rce_cluster::model::level::Level;
 pub(in crate::checks) use rce_cluster::model::node_snapshot::NodeSnapshot;
 pub(in crate::checks) use rce_cluster::model::plural::{choose_form, format_count, format_count_with};
 pub(in crate::checks) use rce_cluster::model::replying_node::Node;

@@ -96,13 +96,18 @@ fn find_high_load<'a>(context: &Context<'_>, load: &LoadKind, owners: &[Node<'a>
     let mean = values.iter().sum::<f64>() / values.len().max(1) as f64;
     let (node, highest) = owners.iter().zip(&values).max_by(|(_, one), (_, other)| one.total_cmp(other))?;
     let above = highest / mean - 1.0;
-    if mean < load.floor || above <= context.limits.load_imbalance_ratio {
+    if mean < load.floor || above <= choose_limit(context) {
         return None;
     }
     let all = EvidenceValue::map(owners.iter().zip(values.iter().copied().map(load.to_value)));
     let value = (load.to_value)(*highest);
     let mean = (load.to_value)(mean);
     Some(HighLoad { node: *node, name: load.name, above, value, mean, all })
+}
+
+/// By which share a shard may be above the mean.
+fn choose_limit(context: &Context<'_>) -> f64 {
+    context.choose_limit(Level::Fluctuating, context.limits.load_imbalance_ratio)
 }
 
 /// The slots that keep a node busy; empty until they were measured.
@@ -161,7 +166,7 @@ fn build_finding(context: &Context<'_>, node: Node<'_>, found: &[HighLoad<'_>]) 
         .with_magnitude(highest.above)
         .with_fluctuation(if data.is_some() { Gauge } else { MinuteRate })
         .with_map("loads", loads)
-        .with_evidence("limit", Ratio(context.limits.load_imbalance_ratio))
+        .with_evidence("limit", Ratio(choose_limit(context)))
         .with_evidence("slots", node.member.slots.clone())
         .with_optional_evidence("hottest_slots", (!stats.is_empty()).then_some(stats))
         .with_optional_evidence("hottest_keys", (!hot_keys.is_empty()).then_some(hot_keys))

@@ -14,7 +14,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     hold: minutes(5),
     summary: "Saturated node: its main thread is almost always busy, so more load will make clients wait.",
     question: Question::RepliesFast,
-    evaluate: |context| evaluate_saturation(context, |_, _| true),
+    evaluate: |context| evaluate_saturation(context, |_, _, _| true),
     causes.is_about_own_node: true,
     // `node_slow` shares the steps of this check, and needs those of `node_stalled`, too.
     steps.shares_steps_of: Some("node_stalled"),
@@ -30,13 +30,13 @@ pub(super) const SOURCES: &[Source] = &[Source::Info("used_cpu_user_main_thread"
 /// Returns one finding for each saturated node that passes the filter `is_reported`.
 pub(super) fn evaluate_saturation(
     context: &Context<'_>,
-    is_reported: fn(Node<'_>, &NodeLoad) -> bool,
+    is_reported: fn(&Context<'_>, Node<'_>, &NodeLoad) -> bool,
 ) -> CheckState {
     context.evaluate_counters(|context, node| {
         let Some((load, busy)) = find_load(context, node).and_then(|load| Some((load, load.busy?))) else {
             return Unknown(format!("the busy time of {node} cannot be compared with an earlier poll"));
         };
-        if load.is_saturated && is_reported(node, load) {
+        if load.is_saturated && is_reported(context, node, load) {
             build_finding(context, node, load, busy.share).into()
         } else {
             Clear

@@ -70,9 +70,14 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     context.evaluate_counters(|context, node| evaluate_node(context, node, slow))
 }
 
+/// The seconds that the reply to a poll may take.
+fn choose_response_limit(context: &Context<'_>) -> f64 {
+    context.choose_limit(Level::Fluctuating, context.limits.node_response_seconds)
+}
+
 fn is_late(context: &Context<'_>, node: Node<'_>) -> bool {
     let Some(response) = measure_response(context.view, node.snapshot) else { return false };
-    let is_above_limit = response.as_secs_f64() > context.limits.node_response_seconds;
+    let is_above_limit = response.as_secs_f64() > choose_response_limit(context);
     if !is_above_limit {
         return false;
     }
@@ -103,8 +108,9 @@ fn find_slow_replies(context: &Context<'_>, node: Node<'_>) -> Option<SlowReplie
 
     let is_new =
         context.view.polled_at.duration_since(slow.since) < context.find_hold(&shard_overloaded::CHECK);
-    let will_page =
-        is_new && context.pages_for(&shard_overloaded::CHECK) && shard_overloaded::is_overloaded(node, load);
+    let will_page = is_new
+        && context.pages_for(&shard_overloaded::CHECK)
+        && shard_overloaded::is_overloaded(context, node, load);
     (!will_page).then_some(slow)
 }
 
@@ -135,7 +141,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>, slow: usize) -> CheckSta
     }
 
     let took = response.as_secs_f64();
-    let limit = context.limits.node_response_seconds;
+    let limit = choose_response_limit(context);
     let replying = context.replying_nodes().count();
     let are_most_slow = slow > 1 && 2 * slow > replying;
     let finding = match (full_link, repeated) {
@@ -230,7 +236,7 @@ fn describe_late_reply(
     took: f64,
     cause: Option<&LoadCause>,
 ) -> Finding {
-    let limit = context.limits.node_response_seconds;
+    let limit = choose_response_limit(context);
     let critical = context.limits.node_response_critical_seconds;
 
     let mut headline =

@@ -11,7 +11,7 @@ use rce_trackers::requests::serves_clients;
 use rce_trackers::statistics::lower_median;
 
 /// Number of stalls within [`STALL_WINDOW`] from which they count as repeated.
-const MIN_STALLS: usize = 5;
+const MIN_STALLS: u64 = 5;
 
 /// The stalls of a node in the five minutes up to its last one.
 pub(super) struct RepeatedStalls<'a> {
@@ -25,7 +25,10 @@ pub(super) struct RepeatedStalls<'a> {
 /// Finds the series of stalls of a node with clients. Saturated nodes are left out: their clients wait all the time, which other
 /// findings describe better.
 pub(super) fn find_repeated_stalls<'a>(context: &Context<'a>, node: Node<'_>) -> Option<RepeatedStalls<'a>> {
-    let load = find_load(context, node).filter(|load| load.stalls.len() >= MIN_STALLS)?;
+    let min_stalls = context.choose_whole_limit(Level::Fluctuating, MIN_STALLS) as usize;
+    let min_seconds = context.choose_limit(Level::Fluctuating, context.limits.stalled_ratio) * STALL_WINDOW;
+
+    let load = find_load(context, node).filter(|load| load.stalls.len() >= min_stalls)?;
     if !serves_clients(node.member, context.history.requests.get(node.index)?) || load.is_saturated {
         return None;
     }
@@ -38,7 +41,7 @@ pub(super) fn find_repeated_stalls<'a>(context: &Context<'a>, node: Node<'_>) ->
     let has_ended = has_series_ended(context, &stalls.iter().map(|stall| stall.before).collect_vec());
     let count = stalls.len();
     let seconds = sum_seconds(&stalls);
-    if has_ended || count < MIN_STALLS || seconds < context.limits.stalled_ratio * STALL_WINDOW {
+    if has_ended || count < min_stalls || seconds < min_seconds {
         return None;
     }
 

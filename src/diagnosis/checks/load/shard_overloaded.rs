@@ -25,8 +25,9 @@ pub(in crate::checks) static CHECK: Check = check! {
 /// Share of the replies that must be slow.
 const MIN_SLOW: f64 = 0.5;
 
-pub(super) fn is_overloaded(node: Node<'_>, load: &NodeLoad) -> bool {
+pub(super) fn is_overloaded(context: &Context<'_>, node: Node<'_>, load: &NodeLoad) -> bool {
+    let min_slow = context.choose_limit(Level::Fluctuating, MIN_SLOW);
     load.is_saturated
         && node.member.owns_slots()
-        && load.slow_replies.is_some_and(|slow| slow.share >= MIN_SLOW)
+        && load.slow_replies.is_some_and(|slow| slow.share >= min_slow)
 }

@@ -62,7 +62,8 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>, limit: f64) -> CheckStat
         return Unknown(format!("{node} does not report its fragmentation"));
     };
 
-    let least = compute_fragmentation_limit(context.limits, used);
+    let limit = context.choose_limit(Level::Steady, limit);
+    let least = context.choose_limit(Level::Steady, compute_fragmentation_limit(context.limits, used));
     if ratio <= limit || wasted <= least {
         return Clear;
     }

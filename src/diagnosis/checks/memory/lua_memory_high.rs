@@ -27,7 +27,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
 
     let scripts = node.amount("used_memory_scripts");
     let total = machines.saturating_add(scripts);
-    let limit = context.limits.lua_memory_bytes;
+    let limit = context.choose_whole_limit(Level::Steady, context.limits.lua_memory_bytes);
     if total <= limit {
         return Clear;
     }

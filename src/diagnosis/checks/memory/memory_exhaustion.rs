@@ -72,7 +72,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     };
 
     let share = used as f64 / limit as f64;
-    let allowed = context.limits.memory_used_ratio;
+    let allowed = context.choose_limit(Level::Steady, context.limits.memory_used_ratio);
     if share <= allowed {
         return Clear;
     }
@@ -207,7 +207,7 @@ fn evaluate_machine(context: &Context<'_>, host: &Host<'_>, nodes: &[Node<'_>]) 
 
     let total = used.iter().map(|(_, rss)| *rss).fold(0, u64::saturating_add);
     let share = total as f64 / memory as f64;
-    let allowed = context.limits.memory_used_ratio;
+    let allowed = context.choose_limit(Level::Steady, context.limits.memory_used_ratio);
     if share <= allowed {
         return Clear;
     }

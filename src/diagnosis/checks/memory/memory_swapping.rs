@@ -36,7 +36,8 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         return Unknown(format!("{node} does not report its memory"));
     };
 
-    let limit = context.limits.swapping_ratio;
+    // A lower ratio is worse here, so the finding ends at a higher ratio than it begins.
+    let limit = context.limits.swapping_ratio / context.choose_limit(Level::Steady, 1.0);
     let minimum_used = context.limits.swapping_used_bytes;
     let written = used.saturating_sub(unwritten_backlog(node));
     if ratio >= limit || written <= minimum_used || resident as f64 >= limit * written as f64 {

@@ -53,7 +53,8 @@ fn evaluate_target(context: &Context<'_>, target: Option<NodeId>, open: &[&OpenM
         open.iter().filter_map(|open| estimate_incoming_bytes(context, open)).reduce(u64::saturating_add);
 
     let limits = context.limits;
-    let too_full = share > limits.migration_target_memory_ratio;
+    let allowed = context.choose_limit(Level::Steady, limits.migration_target_memory_ratio);
+    let too_full = share > allowed;
     let too_much =
         incoming.is_some_and(|incoming| incoming as f64 > free as f64 * limits.migration_incoming_ratio);
     if !too_full && open.iter().any(|open| open.slots.is_empty()) {
@@ -93,7 +94,7 @@ fn evaluate_target(context: &Context<'_>, target: Option<NodeId>, open: &[&OpenM
             .with_evidence("may_use", Bytes(may_use))
             .with_evidence("basis", basis)
             .with_evidence("used_ratio", Ratio(share))
-            .with_evidence("used_limit", Ratio(limits.migration_target_memory_ratio))
+            .with_evidence("used_limit", Ratio(allowed))
             .with_evidence("free", Bytes(free))
             .with_optional_evidence("incoming", incoming.map(Bytes))
             .with_evidence("incoming_limit", Ratio(limits.migration_incoming_ratio));

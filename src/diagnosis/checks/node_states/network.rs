@@ -30,7 +30,9 @@ pub(in crate::checks) fn find_full_link(context: &Context<'_>, index: usize) -> 
 
     let seconds: f64 = bursts.iter().map(|delay| delay.seconds).sum();
     let all_seconds: f64 = load.link_delays.iter().map(|delay| delay.seconds).sum();
-    if seconds < context.limits.stalled_ratio * STALL_WINDOW || seconds < all_seconds * MIN_SHARE_IN_BURSTS {
+    if seconds < context.choose_limit(Level::Fluctuating, context.limits.stalled_ratio) * STALL_WINDOW
+        || seconds < all_seconds * MIN_SHARE_IN_BURSTS
+    {
         return None;
     }
     if has_series_ended(context, &bursts.iter().map(|delay| delay.at).collect_vec()) {

@@ -93,7 +93,8 @@ fn has_full_buffer(context: &Context<'_>, node: Node<'_>) -> Option<bool> {
         return Some(false);
     }
 
-    let threshold = limit as f64 * context.limits.bus_link_buffer_ratio;
+    let threshold =
+        limit as f64 * context.choose_limit(Level::Fluctuating, context.limits.bus_link_buffer_ratio);
     if let Ok(links) = &node.snapshot.bus_links {
         return Some(links.buffer_used_max as f64 >= threshold);
     }

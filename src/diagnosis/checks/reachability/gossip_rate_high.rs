@@ -90,13 +90,13 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     let nodes = context.view.members.len();
     let timeout = context.node_timeout();
     let bound = context.view.max_bus_message_rate(timeout);
-    let limit = compute_gossip_limit(limits, bound);
+    let limit = context.choose_limit(Level::Fluctuating, compute_gossip_limit(limits, bound));
     let is_high = rate > limit && rate - measure_pings_to_failed_peers(context, node, rate) > limit;
     let is_critical = rate > limits.gossip_messages_critical_per_second;
     let excuse = if is_high { find_excuse(context, node, rate) } else { None };
 
     let publish = PublishLoad::measure(context, node);
-    let too_much = publish.filter(|load| load.bytes > limits.publish_bytes_per_second as f64);
+    let too_much = publish.filter(|load| load.bytes > choose_publish_limit(context));
     let finding = if is_high && excuse.is_none() {
         build_gossip_finding(context, node, GossipRate { rate, bound, limit, is_critical }, too_much)
     } else if let Some(load) = too_much {
@@ -185,8 +185,13 @@ fn build_gossip_finding(
         .in_situation(cause.situation)
 }
 
+/// The bytes per second that a node may send for `PUBLISH`.
+fn choose_publish_limit(context: &Context<'_>) -> f64 {
+    context.choose_limit(Level::Fluctuating, context.limits.publish_bytes_per_second as f64)
+}
+
 fn build_publish_finding(context: &Context<'_>, node: Node<'_>, load: PublishLoad) -> Finding {
-    let limit = context.limits.publish_bytes_per_second as f64;
+    let limit = choose_publish_limit(context);
     let headline = format!("{node} sends {} of PUBLISH over the cluster bus.", load.describe_bytes());
     let details = format!(
         "That is more than {}, in {} messages/s, because each message goes to every node. {}.",

@@ -49,14 +49,15 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     let behind = clocks.iter().min_by(|a, b| a.high.total_cmp(&b.high));
     let (Some(ahead), Some(behind)) = (ahead, behind) else { return Clear };
     let difference = ahead.low - behind.high;
-    if difference <= context.limits.clock_skew_seconds {
+    let limit = context.choose_limit(Level::Fluctuating, context.limits.clock_skew_seconds);
+    if difference <= limit {
         return CheckState::from_findings(find_clocks_set_back(context, &clocks));
     }
 
     let headline = format!(
         "Clock skew of at least {}, more than {}: {} is ahead of {}.",
         format_seconds(difference),
-        format_seconds(context.limits.clock_skew_seconds),
+        format_seconds(limit),
         ahead.node.member.label,
         behind.node.member.label
     );
@@ -77,7 +78,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         .with_evidence("ahead", &ahead.node.member.label)
         .with_evidence("behind", &behind.node.member.label)
         .with_evidence("difference", Seconds(difference))
-        .with_evidence("limit", Seconds(context.limits.clock_skew_seconds))
+        .with_evidence("limit", Seconds(limit))
         .with_map("against_exporter", clocks.iter().map(|clock| clock.node).zip(offsets))
         .with_nodes(role::WRONG, [wrong.node.member])
         .with_nodes(role::REPLICA, replicas_for_handover(context, wrong.node.member).next())

@@ -73,8 +73,8 @@ fn has_lagged_from_the_start(context: &Context<'_>, replica: &LaggingReplica<'_>
 }
 
 fn find_lag(context: &Context<'_>, replica: &LaggingReplica<'_>) -> Option<Finding> {
-    let limit = context.limits.replication_lag_bytes;
-    let max_age = context.limits.replication_lag_seconds;
+    let limit = context.choose_whole_limit(Level::Fluctuating, context.limits.replication_lag_bytes);
+    let max_age = context.choose_limit(Level::Fluctuating, context.limits.replication_lag_seconds);
     let LaggingReplica { member, lag, details, primary, .. } = *replica;
     // A replica that catches up after a sync is given time, because a full sync ends with data that is as old as the sync took.
     let is_excused =

@@ -76,11 +76,14 @@ impl BufferShare {
 fn find_critical_lag(context: &Context<'_>, replica: &LaggingReplica<'_>) -> Option<Finding> {
     let LaggingReplica { primary, lag, .. } = *replica;
     let limits = context.limits;
+    let backlog_ratio = context.choose_limit(Level::Fluctuating, limits.replication_lag_backlog_ratio);
+    let buffer_ratio = context.choose_limit(Level::Fluctuating, limits.replication_lag_output_buffer_ratio);
+    let absolute = context.choose_whole_limit(Level::Fluctuating, limits.replication_lag_critical_bytes);
+
     let backlog = primary.unsigned("repl_backlog_size");
-    let backlog = backlog.map(|size| BufferShare::new(size, limits.replication_lag_backlog_ratio));
+    let backlog = backlog.map(|size| BufferShare::new(size, backlog_ratio));
     let buffer = primary.replica_buffer_limit();
-    let buffer = buffer.map(|size| BufferShare::new(size, limits.replication_lag_output_buffer_ratio));
-    let absolute = limits.replication_lag_critical_bytes;
+    let buffer = buffer.map(|size| BufferShare::new(size, buffer_ratio));
     let written_per_second =
         context.history.replication.write_rates.get(primary.index).copied().flatten().unwrap_or(0.0);
 

@@ -110,7 +110,7 @@ fn build_finding<'a>(
 }
 
 /// Sets the situation of a finding and appends the likely cause, based on the error code and the command that fail most often.
-fn add_cause<'a>(
+pub(super) fn add_cause<'a>(
     context: &Context<'a>,
     mut finding: Finding,
     node: Node<'a>,

@@ -36,7 +36,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
 
     let slots_are_open = !context.history.migrations.is_empty();
     let redirects = if slots_are_open { moved } else { moved + ask };
-    let limit = context.limits.redirects_per_second;
+    let limit = context.choose_limit(Level::Fluctuating, context.limits.redirects_per_second);
     let recent = find_requests(context, node).and_then(|requests| requests.recent.as_ref());
     let is_repair = recent.is_some_and(|rates| rates.redirected_copies >= redirects / 2.0);
     if redirects <= limit || is_repair || are_clients_adapting(context, node) {

@@ -1,6 +1,8 @@
 //! Requests of applications fail on a node, whatever the error: a notable share of all requests or of the scripts, or most calls of
 //! a command that worked. Or applications can no longer log in. See `trackers::requests`.
 //!
+//! Or as large a share of its requests, writes or scripts fails over five minutes, whatever the error: see `spread_failures`.
+//!
 //! Or fewer requests succeed than `expect` demands. Without that key, traffic that stops is only a note, because an application
 //! may be quiet.
 //!
@@ -15,6 +17,7 @@ use super::failure_causes::{evaluate_requests, find_request_rates, find_requests
 use super::lasting_refusals::{find_lasting_refusals, find_refusals_of_unknown_age};
 use super::redirect_storm::keeps_clients_of_successor;
 use super::removed_nodes::evaluate_removed_nodes;
+use super::spread_failures::{find_returning_failures, find_steady_failures};
 use crate::checks::Note;
 use crate::checks::framework::remembered::{describe_age_of_rate, may_be_older};
 use crate::checks::prelude::*;
@@ -59,12 +62,18 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 }
 
 fn evaluate_node<'a>(context: &Context<'a>, node: Node<'a>) -> CheckState {
+    if let Some(finding) = find_returning_failures(context, node) {
+        return finding.into();
+    }
+
     let state = evaluate_requests(context, node, |level| level >= ErrorLevel::Notable);
     if state != Clear {
         return state;
     }
 
-    let other = find_ignored_redirects(context, node).or_else(|| find_lasting_refusals(context, node));
+    let other = find_ignored_redirects(context, node)
+        .or_else(|| find_lasting_refusals(context, node))
+        .or_else(|| find_steady_failures(context, node));
     if let Some(finding) = other {
         return finding.into();
     }

@@ -1,6 +1,6 @@
 //! Replies that are slow, but take less than a second.
 
-use super::workload::Work::{self, Calls, Counter, Cpu, Delayed, Queued, Waits};
+use super::workload::Work::{self, Calls, Counter, Cpu, Delayed, Queued, SlowPings, Waits};
 use super::workload::with;
 use super::{USUAL, Workload, change, describe, firing};
 use common::scenario::{CheckedPoll, commands};
@@ -33,6 +33,24 @@ fn slow_replies_of_an_idle_thread_point_to_host_or_network() {
 
     assert_eq!(delay_some(&mut workload, &USUAL, Delayed(210), 12).is_due("node_slow"), Some(true));
     assert_eq!(firing(&workload.poll(&USUAL, 8)), [""; 0]);
+}
+
+#[test]
+fn slow_replies_go_on_while_the_pings_show_them_although_the_polls_are_fast() {
+    let script = [Calls("eval", 1.0, 0.15), Cpu(0.2), SlowPings(2, 110)];
+    let mut workload = Workload::new();
+    assert_eq!(firing(&workload.poll(&script, 3)), [""; 0], "PINGs alone begin no finding");
+    assert_eq!(firing(&delay_some(&mut workload, &script, Queued(110), 12)), ["node_slow"]);
+
+    for _ in 0..50 {
+        assert_eq!(firing(&workload.poll(&script, 1)), ["node_slow"]);
+    }
+    let checked = workload.poll(&script, 1);
+    assert!(
+        checked.finding("node_slow").headline.ends_with("10 % of its replies take 110 ms instead of 1.0 ms.")
+    );
+
+    assert_eq!(firing(&workload.poll(&with(&USUAL, &[SlowPings(0, 0)]), 7)), [""; 0]);
 }
 
 #[test]
