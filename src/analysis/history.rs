@@ -21,9 +21,10 @@ use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::command_kinds::CommandName;
 use rce_cluster::model::event_log::{Event, EventLog, LoggedEvent};
 use rce_cluster::model::node_snapshot::KeyCount;
+use rce_cluster::model::read_failure::ReadFailure;
 use rce_cluster::model::time::MonotonicTime;
 use rce_cluster::parse::ParseCache;
-use rce_cluster::parse::blocked_clients::{BlockedClients, ListFailure};
+use rce_cluster::parse::blocked_clients::BlockedClients;
 use rce_cluster::parse::client_names::ConnectionsByName;
 use rce_cluster::parse::latency_histogram::CommandHistogram;
 use rce_cluster::parse::slow_log::SlowLog;
@@ -139,7 +140,7 @@ impl History {
     }
 
     /// Stores the blocked clients of an owner of slots, for the next poll.
-    pub fn add_blocked_clients(&mut self, owner: NodeId, list: Result<BlockedClients, ListFailure>) {
+    pub fn add_blocked_clients(&mut self, owner: NodeId, list: Result<BlockedClients, ReadFailure>) {
         self.trackers.add_blocked_clients(owner, list);
     }
 

@@ -30,6 +30,7 @@ pub mod node_snapshot;
 pub mod operator;
 pub mod persistence;
 pub mod plural;
+pub mod read_failure;
 pub mod reply;
 pub mod replying_node;
 pub mod server_version;

@@ -33,7 +33,7 @@ const USUAL_KEY_BYTES: u64 = 512;
 const NAME_BYTES: u64 = 80;
 
 /// The bytes of the buffer that each connection has from the start. Replies that fit into it exceed no limit for clients.
-const OWN_BUFFER_BYTES: u64 = 16 << 10;
+pub const OWN_BUFFER_BYTES: u64 = 16 << 10;
 
 /// The bytes of keys in one batch from a full node. The connection of any client takes as much.
 const FULL_NODE_BYTES: u64 = 32 << 10;
@@ -43,6 +43,12 @@ const FULL_CACHE_BYTES: u64 = 128 << 10;
 
 /// The largest key that is read from a full cache that evicts keys anyway.
 const FULL_CACHE_KEY_BYTES: u64 = 256 << 10;
+
+/// A cache that is evicting keys may spend one part in this many of its `maxmemory` on a reply to the daemon.
+const CACHE_PARTS: u64 = 100;
+
+/// The bytes that the daemon's further connections to one node take together, with their buffers.
+const CONNECTIONS_BYTES: u64 = 256 << 10;
 
 /// The bytes that a setting leaves for the buffers of one more client.
 #[derive(Clone, Copy, Debug)]
@@ -85,7 +91,7 @@ impl ClientLimit {
     }
 }
 
-/// The free memory of a server and its limits for clients, as far as they limit the reading of keys.
+/// The free memory of a server and its limits for clients, as far as they limit replies.
 #[derive(Clone, Copy, Debug)]
 pub struct ReplyRoom {
     memory: Option<MemoryUse>,
@@ -154,6 +160,35 @@ impl ReplyRoom {
     /// How many commands with a short reply, such as `EXISTS`, one pipeline may have.
     pub fn choose_lookups(self) -> usize {
         (self.choose_batch_bytes() / SMALL_KEY_BYTES) as usize
+    }
+
+    /// The most bytes that the replies to one request of the daemon may have; `u64::MAX` on a server without limits. That is half of what is
+    /// left, because two reads can meet, and the size of a reply is only estimated.
+    ///
+    /// `recent_evictions` is the number of keys that the server has evicted in about the last minute. A cache may spend as much memory as
+    /// these keys took, because a reply then only makes it evict keys a little sooner.
+    pub fn limit_replies(self, recent_evictions: u64) -> u64 {
+        let by_clients = self.clients.map_or(u64::MAX, |limit| (limit.bytes / 2).max(OWN_BUFFER_BYTES));
+        let is_full_cache =
+            self.has_evicted && self.memory.is_some_and(|it| it.is_full() && !it.refuses_when_full());
+        let least = if is_full_cache { FULL_CACHE_BYTES } else { FULL_NODE_BYTES };
+        by_clients.min(self.measure_spare_memory(recent_evictions).max(least))
+    }
+
+    /// Whether the daemon may open further connections, as far as the memory of the server decides that.
+    pub fn fits_further_connections(self, recent_evictions: u64) -> bool {
+        self.measure_spare_memory(recent_evictions) >= CONNECTIONS_BYTES
+    }
+
+    fn measure_spare_memory(self, recent_evictions: u64) -> u64 {
+        let Some(memory @ MemoryUse { limit: Some(limit), .. }) = self.memory else { return u64::MAX };
+        let free = limit.saturating_sub(memory.used) / 2;
+        if memory.refuses_when_full() {
+            return free;
+        }
+
+        let evicted_bytes = recent_evictions.saturating_mul(memory.used / memory.keys.all.max(1));
+        free.max(evicted_bytes.min(limit / CACHE_PARTS))
     }
 
     /// The most memory that a key may take, so that its reply does no harm. Returns `None` if no key of the server can exceed that.

@@ -19,6 +19,7 @@ mod flood_limit;
 mod further_pings;
 mod host_names;
 mod key_counts;
+mod key_names;
 mod key_samples;
 mod local_commands;
 mod new_addresses;
@@ -109,6 +110,7 @@ pub struct Poller {
     history: History,
     schedule: Schedule,
     seeds: Seeds,
+    connector: Arc<Connector>,
     nodes: Nodes,
     new_addresses: NewAddresses,
     last_complete_list: LastCompleteList,
@@ -162,10 +164,10 @@ impl Poller {
             key_counter: KeyCounter::new(
                 poll_settings.sweep_interval,
                 first_count_at,
-                Arc::clone(&connector),
+                poll_settings.timeout,
                 partial_counts,
             ),
-            key_reader: KeyReader::new(poll_settings, Arc::clone(&connector), key_histories),
+            key_reader: KeyReader::new(poll_settings, cluster, key_histories),
             prober: Prober::new(poll_settings, Arc::clone(&connector)),
             client_list_reader: ClientListReader::default(),
             blocked_client_reader: BlockedClientReader::default(),
@@ -176,7 +178,8 @@ impl Poller {
             slot_move_log: SlotMoveLog::default(),
             tls_options: local_commands::list_remote_options(cluster),
             user_name: None,
-            hot_slot_reader: HotSlotReader::new(poll_settings.slow_interval, connector),
+            hot_slot_reader: HotSlotReader::new(poll_settings.slow_interval),
+            connector,
         }
     }
 
@@ -223,7 +226,7 @@ impl Poller {
         let mut ticks = interval_at(second_poll.into(), interval);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
         let mut shutdown = std::pin::pin!(shutdown);
-        let pinger = Pinger::start(Arc::clone(&self.nodes.connector), interval);
+        let pinger = Pinger::start(Arc::clone(&self.connector), interval);
 
         loop {
             let started = Instant::now();
@@ -255,17 +258,16 @@ impl Poller {
         }
     }
 
-    /// Does the reads that need the connections of the polls, and starts to sample keys. It returns before the `next_poll`, because
+    /// Does the reads that follow a slow poll on its connections, and starts to sample keys. It returns before the `next_poll`, because
     /// interrupting a query would close its connection.
     async fn read_after_poll(&mut self, next_poll: Instant) {
         let time_left = || next_poll.saturating_duration_since(Instant::now());
-        let opt_ins = self.nodes.connector.cluster.opt_ins;
+        let opt_ins = self.connector.cluster.opt_ins;
 
         // The histograms come first, so that they have the same calls as INFO commandstats.
-        read_durations(&mut self.nodes, &mut self.history, time_left()).await;
-        self.slow_log_reader.read_on_poll_connections(&mut self.nodes, time_left()).await;
+        read_durations(&self.nodes, &mut self.history, time_left()).await;
         if opt_ins.client_stats {
-            self.client_stats_reader.read_due(&mut self.nodes, &mut self.history, time_left()).await;
+            self.client_stats_reader.read_due(&self.nodes, &mut self.history, time_left()).await;
         }
         if opt_ins.key_prefixes
             && let Some(view) = &self.history.last_view
@@ -279,8 +281,8 @@ impl Poller {
         if let Some(view) = &self.history.last_view {
             self.prober.start_due(view);
             tokio::join!(
-                self.key_counter.count_due(view, &mut self.schedule),
-                self.key_reader.finish_reads(view, &mut self.history.own_reads),
+                self.key_counter.count_due(view, &self.nodes, &mut self.schedule),
+                self.key_reader.finish_reads(view, &self.nodes, &mut self.history.own_reads),
             );
         }
         std::future::pending::<()>().await;
@@ -303,7 +305,8 @@ impl Poller {
             own_reads.remove_from(view, self.history.last_view.as_deref());
         }
         if self.key_reader.has_keys() {
-            let reads = self.key_reader.read_keys(view, own_reads, self.schedule.is_slow_poll(), wait);
+            let reads =
+                self.key_reader.read_keys(view, &self.nodes, own_reads, self.schedule.is_slow_poll(), wait);
             view.watched_keys = Box::pin(reads).await;
         }
         snapshots
@@ -313,9 +316,7 @@ impl Poller {
     /// large cluster run, the next poll begins without history.
     pub async fn poll(&mut self) -> PollResult {
         let snapshots = self.query_nodes_and_keys(KeyWait::Complete).await;
-        let result = self.analyze(snapshots).await;
-        self.slow_log_reader.read_on_poll_connections(&mut self.nodes, self.poll_settings.interval).await;
-        result
+        self.analyze(snapshots).await
     }
 
     /// Turns the snapshots into the result of the poll, and prepares the next poll.
@@ -334,10 +335,15 @@ impl Poller {
         let result = self.run_checks(snapshots).await;
 
         self.context.other_clusters.set_ids(&result.cluster, &result.view.ids().collect());
-        self.hot_slot_reader.read_busy_nodes(&result, &mut self.schedule, &mut self.history.hot_slots);
-        self.client_list_reader.read_old_primaries(&result, &self.nodes.connector);
-        self.blocked_client_reader.read_suspects(&result, &self.nodes.connector);
-        self.nodes.update_free_places(&result.view);
+        self.nodes.update_limits(&result.view, previous.as_deref());
+        self.hot_slot_reader.read_busy_nodes(
+            &result,
+            &self.nodes,
+            &mut self.schedule,
+            &mut self.history.hot_slots,
+        );
+        self.client_list_reader.read_old_primaries(&result, &self.nodes);
+        self.blocked_client_reader.read_suspects(&result, &self.nodes);
         self.slow_log_reader.read_due(&result, &self.nodes);
         self.host_name_reader.look_up_due(&result.view);
         self.endpoint_names.resolve(
@@ -392,7 +398,7 @@ impl Poller {
         let slow = self.schedule.start_poll(poll.polled_at);
         if slow {
             self.new_addresses.start_slow_poll();
-            self.user_name = self.nodes.connector.cluster.credentials.read_user_name().map(Arc::from);
+            self.user_name = self.connector.cluster.credentials.read_user_name().map(Arc::from);
         }
         self.key_counter.collect_results(&mut self.schedule);
 
@@ -415,7 +421,7 @@ impl Poller {
         }
 
         view.skips_slow_commands = !slow;
-        view.facts.uses_tls = self.nodes.connector.uses_tls();
+        view.facts.uses_tls = self.connector.uses_tls();
         view.tls_options.clone_from(&self.tls_options);
         view.exporter_user.clone_from(&self.user_name);
         self.seeds.record_members(&view);
@@ -447,7 +453,7 @@ impl Poller {
         };
         let queries = self.nodes.query(targets, unresolved, &self.schedule, &mut self.history, complete);
         let arrived = record_own_pauses(queries, &mut poll.own_pauses).await;
-        self.key_counter.schedule_retries(&mut self.schedule);
+        self.key_counter.schedule_retries(&self.nodes, &mut self.schedule);
 
         let mut polled = self.nodes.parse_with_tables(arrived, &mut self.schedule, &mut self.history).await;
         self.prober.add_to_snapshots(&mut polled);

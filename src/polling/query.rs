@@ -7,6 +7,7 @@
 
 #![allow(clippy::disallowed_methods, reason = "part of the shell: deadlines and response times need a clock")]
 
+mod admitted_read;
 mod arrival_time;
 mod auth;
 mod connect;
@@ -15,6 +16,7 @@ mod connection_totals;
 mod deadline;
 mod disconnect_reason;
 mod excerpt;
+mod guard;
 mod key_count;
 mod last_replies;
 mod login_stream;
@@ -27,6 +29,7 @@ mod ping_timer;
 mod probe;
 mod probe_stream;
 mod protocol_detection;
+mod read_kind;
 mod refused_users;
 mod reply_reader;
 mod request;
@@ -34,13 +37,16 @@ mod shared_connection;
 mod tls;
 mod tls_fallback;
 
+pub(crate) use admitted_read::AdmittedRead;
 pub use connect::Connector;
-pub use key_count::KeyCountError;
+pub(crate) use guard::FURTHER_CONNECTIONS;
+pub(crate) use key_count::KeyCountError;
 pub use node_client::NodeClient;
 pub(crate) use open_files::find_hidden_lack_of_files;
 pub use open_files::is_out_of_files;
 pub(crate) use open_wait::{GRACE, LOOK_INTERVAL, OpenWait, PingId};
 pub(crate) use probe::{Probe, ProbeResult};
+pub(crate) use read_kind::ReadKind;
 pub use reply_reader::ByteStream;
 pub(crate) use request::call;
 pub(crate) use shared_connection::{IdleConnection, SharedConnection};

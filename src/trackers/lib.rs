@@ -66,8 +66,9 @@ use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::event_log::Event;
 use rce_cluster::model::migration::MigrationStatus;
+use rce_cluster::model::read_failure::ReadFailure;
 use rce_cluster::model::time::MonotonicTime;
-use rce_cluster::parse::blocked_clients::{BlockedClients, ListFailure};
+use rce_cluster::parse::blocked_clients::BlockedClients;
 use rce_cluster::parse::slow_log::SlowLog;
 use replication::{FullSyncTracker, ReplicationTracker};
 use requests::{CommandTracker, Conditions, HealthyRates, PauseTracker, RequestTracker, list_idle_ends};
@@ -364,7 +365,7 @@ impl Trackers {
     }
 
     /// Stores the blocked clients of an owner of slots, for the next poll.
-    pub fn add_blocked_clients(&mut self, owner: NodeId, list: Result<BlockedClients, ListFailure>) {
+    pub fn add_blocked_clients(&mut self, owner: NodeId, list: Result<BlockedClients, ReadFailure>) {
         self.write_pauses.add_list(owner, list);
     }
 

@@ -26,8 +26,8 @@ use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::SeedAddress;
 use rce_cluster::model::finding::{CheckState, EvidenceValue, Finding};
 use rce_cluster::model::node_snapshot::NodeSnapshot;
+use rce_cluster::model::read_failure::ReadFailure;
 use rce_cluster::model::time::{MonotonicTime, WallClock};
-use rce_cluster::parse::blocked_clients::ListFailure;
 use rce_cluster::parse::parse_blocked_clients;
 use rce_diagnosis::advice::{self, MarkedStep, Reader, Step};
 use rce_diagnosis::checks::CHECKS;
@@ -49,7 +49,7 @@ pub struct Analyzer {
     pub add_to_snapshot: Option<SnapshotChange>,
     pub history: History,
     /// What any node replies to CLIENT LIST just after a poll.
-    pub client_list: Result<String, ListFailure>,
+    pub client_list: Result<String, ReadFailure>,
     /// For how long the exporter does not run at the beginning of each poll.
     pub own_pause: Duration,
     /// The wall clock of the exporter.

@@ -37,7 +37,7 @@ pub struct WatchedKey {
     /// The commands that the owner of the key refuses.
     pub refusals: Vec<KeyRefusal>,
     /// Why the length or the groups of the key are unknown, unless a refusal explains that.
-    pub failure: Option<ReadFailure>,
+    pub failure: Option<KeyFailure>,
     /// Whether the key has existed in any poll since the exporter started.
     pub was_seen: bool,
     /// Whether the configuration lists the key under `watched_schedules`.
@@ -99,7 +99,7 @@ impl fmt::Display for EntryId {
 
 /// Why a key was not read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ReadFailure {
+pub enum KeyFailure {
     /// No node serves its slot.
     NoOwner,
     /// The request has failed with this kind of query error, such as `timeout`.
@@ -112,7 +112,7 @@ pub enum ReadFailure {
     Late,
 }
 
-impl fmt::Display for ReadFailure {
+impl fmt::Display for KeyFailure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::NoOwner => f.write_str("no node serves its slot"),

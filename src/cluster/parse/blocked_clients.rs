@@ -39,27 +39,3 @@ pub struct BlockedClients {
     /// The clients in other commands, which may block by design.
     pub waiting: u64,
 }
-
-/// Why the clients of a node were not listed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ListFailure {
-    /// The node has too many clients.
-    TooManyClients,
-    /// The permission is missing.
-    Denied,
-    /// The server does not have the command.
-    Unsupported,
-    /// There was no usable reply.
-    Failed,
-}
-
-impl ListFailure {
-    /// The reason as a part of a sentence.
-    pub fn describe(self) -> &'static str {
-        match self {
-            Self::TooManyClients => "CLIENT LIST could block the server for too long",
-            Self::Denied => "the exporter's user lacks +client|list",
-            Self::Unsupported | Self::Failed => "CLIENT LIST failed",
-        }
-    }
-}

@@ -4,8 +4,12 @@ use std::sync::Arc;
 
 use crate::model::control_characters::replace_control_characters;
 use crate::model::info::Info;
+use crate::model::read_failure::ReadFailure;
 use crate::model::reply::Reply;
 use crate::model::time::WallTime;
+
+/// The most entries that the exporter requests with SLOWLOG GET.
+pub const REQUESTED_ENTRIES: u64 = 32;
 
 /// The name and the address of a client are cut off after this many characters.
 const MAX_NAME_LENGTH: usize = 64;
@@ -67,19 +71,8 @@ impl SlowCommand {
     pub const EVIDENCE: &str = "slow_commands";
 }
 
-/// Why a slow log was not read.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum SlowLogFailure {
-    /// The permission is missing.
-    Denied,
-    /// The server does not have the command.
-    Unsupported,
-    /// There was no usable reply.
-    Failed,
-}
-
 /// The newest entries of a slow log, newest first.
-pub type SlowLog = Result<Arc<[SlowCommand]>, SlowLogFailure>;
+pub type SlowLog = Result<Arc<[SlowCommand]>, ReadFailure>;
 
 #[cfg(test)]
 mod tests {

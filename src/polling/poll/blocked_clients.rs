@@ -1,20 +1,15 @@
 //! Reads CLIENT LIST of primaries that may have paused writes, between the polls. Only the numbers of blocked clients are kept.
 
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use super::background_reads::BackgroundReads;
-use super::redirected_clients::list_clients;
-use crate::query::{Connector, NodeClient};
-use crate::system_clock;
+use super::nodes::Nodes;
+use crate::query::{AdmittedRead, ReadKind};
 use rce_analysis::history::History;
 use rce_analysis::poll_result::PollResult;
-use rce_cluster::commands::{CommandId, Replies};
 use rce_cluster::model::cluster_nodes::NodeId;
-use rce_cluster::model::cluster_view::Member;
-use rce_cluster::model::node_snapshot::NodeSnapshot;
-use rce_cluster::model::reply::Reply;
-use rce_cluster::parse::blocked_clients::{BlockedClients, ListFailure};
+use rce_cluster::model::read_failure::ReadFailure;
+use rce_cluster::parse::blocked_clients::BlockedClients;
 use rce_cluster::parse::{ParseCache, parse_blocked_clients, parse_replies};
 
 /// Time after CLIENT LIST in which a primary must write nothing for its blocked clients to count as paused. The wait is needed because some
@@ -28,7 +23,7 @@ const MAX_WAIT: Duration = Duration::from_secs(3);
 /// Maximum number of nodes that are queried for CLIENT LIST at the same time, because each reply can have megabytes.
 const MAX_LISTS: usize = 64;
 
-type ListResult = Result<BlockedClients, ListFailure>;
+type ListResult = Result<BlockedClients, ReadFailure>;
 
 /// Counts the blocked clients of the primaries on which the last poll suspects a write pause.
 #[derive(Default)]
@@ -57,32 +52,37 @@ impl BlockedClientReader {
     }
 
     /// Starts to read CLIENT LIST of the primaries on which `result` suspects a write pause.
-    pub(super) fn read_suspects(&mut self, result: &PollResult, connector: &Arc<Connector>) {
+    pub(super) fn read_suspects(&mut self, result: &PollResult, nodes: &Nodes) {
         let pauses = &result.history.write_pauses;
         let longest = MAX_WAIT.min(result.interval * 3 / 5);
-        for owner in pauses.to_list.iter().filter_map(|id| result.view.member(*id)) {
-            if self.reads.len() < MAX_LISTS && !self.reads.contains(&owner.id) {
-                let wait = if pauses.to_watch.contains(&owner.id) { longest } else { Duration::ZERO };
-                let owner = owner.clone();
-                let connector = Arc::clone(connector);
-                self.reads
-                    .start(owner.id, async move { read_blocked_clients(&owner, connector, wait).await });
+        for owner in pauses.to_list.iter().filter_map(|id| result.view.replying_node(*id)) {
+            let id = owner.member.id;
+            if self.reads.len() >= MAX_LISTS || self.reads.contains(&id) {
+                continue;
             }
+
+            let wait = if pauses.to_watch.contains(&id) { longest } else { Duration::ZERO };
+            let changes_at_poll = owner.snapshot.count_changes();
+            let read = nodes.admit(&result.view, id, ReadKind::NormalClients);
+            self.reads.start(id, async move { read_blocked_clients(read?, changes_at_poll, wait).await });
         }
     }
 }
 
 /// Counts the blocked clients of a primary. Clients count as paused only if the primary writes nothing from the poll until a moment
 /// after CLIENT LIST. If no client is paused, the primary is watched for up to `wait`, in case a further client gets blocked.
-async fn read_blocked_clients(owner: &Member, connector: Arc<Connector>, wait: Duration) -> ListResult {
-    let (mut clients, mut client) = list_clients(owner, connector, parse_blocked_clients).await?;
-    let changes_at_poll = owner.snapshot.as_ref().and_then(|snapshot| snapshot.count_changes());
+async fn read_blocked_clients(
+    mut read: AdmittedRead,
+    changes_at_poll: Option<u64>,
+    wait: Duration,
+) -> ListResult {
+    let mut clients = read.list_clients(parse_blocked_clients).await?;
     let until = Instant::now() + wait;
 
     while clients.paused > 0 || Instant::now() < until {
         tokio::time::sleep(CONFIRMATION_TIME).await;
-        let info = query_info(&mut client).await;
-        let changes = info.count_changes().ok_or(ListFailure::Failed)?;
+        let info = parse_replies(&read.query_info().await?, &mut ParseCache::default());
+        let changes = info.count_changes().ok_or(ReadFailure::Failed)?;
         let may_have_written = changes_at_poll.is_none_or(|at_poll| changes > at_poll);
         if may_have_written {
             return Ok(BlockedClients { paused: 0, ..clients });
@@ -92,15 +92,8 @@ async fn read_blocked_clients(owner: &Member, connector: Arc<Connector>, wait: D
         }
 
         if info.unsigned("blocked_clients").is_some_and(|blocked| blocked > clients.waiting) {
-            let reply = client.list_clients().await;
-            let list = reply.as_deref().and_then(Reply::bytes).ok_or(ListFailure::Failed)?;
-            clients = parse_blocked_clients(list);
+            clients = read.list_clients(parse_blocked_clients).await?;
         }
     }
     Ok(clients)
-}
-
-async fn query_info(client: &mut NodeClient) -> NodeSnapshot {
-    let replies = Replies::new(client.target().clone(), system_clock::now());
-    parse_replies(&client.query_more(&[CommandId::Info], replies).await, &mut ParseCache::default())
 }

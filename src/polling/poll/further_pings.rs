@@ -8,10 +8,9 @@ use std::time::Duration;
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::task::JoinSet;
 
-use crate::query::{Connector, NodeClient, PingId, SharedConnection};
+use crate::query::{Connector, FURTHER_CONNECTIONS, NodeClient, PingId, SharedConnection};
 use crate::system_clock::now;
 use rce_cluster::model::address::Target;
-use rce_cluster::model::replying_node::Node;
 use rce_cluster::model::time::MonotonicTime;
 
 /// Limits the further connections of all clusters.
@@ -19,8 +18,6 @@ static CONNECTIONS: Semaphore = Semaphore::const_new(192);
 /// A further connection is kept for reuse only if this many permits of `CONNECTIONS` are free, so that idle connections cannot use up the
 /// limit.
 const RESERVE: usize = 96;
-/// The most idle connections to one node. A long wait needs one for each of its three further PINGs.
-const MAX_IDLE: usize = 3;
 /// Timeout of a further PING, and so the longest stall whose end can be measured.
 const TIMEOUT: Duration = Duration::from_secs(60);
 /// Time after which an idle further connection is closed, unless its node was late within `WATCH_TIME`.
@@ -29,20 +26,6 @@ const IDLE_TIME: Duration = Duration::from_secs(10);
 pub(super) const WATCH_TIME: Duration = Duration::from_secs(300);
 /// Time for which a node gets no further PINGs after one has failed, because each refused connection or login raises its error counters.
 const PAUSE_AFTER_FAILURE: Duration = Duration::from_secs(30);
-/// Number of connections below `maxclients` that further connections always leave free for clients.
-const MIN_FREE_PLACES: u64 = 16;
-/// Share of `maxclients` that further connections never exceed, even if the limit `clients_ratio` is higher.
-const MAX_USED_SHARE: f64 = 0.8;
-
-/// Whether a node is so close to `maxclients` that further connections could lock out a client, or cause the finding `clients_near_limit`.
-/// The margin is wide, because the connection pools of clients grow during a stall, too.
-pub(super) fn is_short_of_places(node: Node<'_>, clients_ratio: f64) -> bool {
-    let Some(connections) = node.count_connections() else { return false };
-
-    let needed = connections.in_use.saturating_add(MAX_IDLE as u64);
-    let share = needed as f64 / connections.limit as f64;
-    connections.limit.saturating_sub(needed) < MIN_FREE_PLACES || share >= clients_ratio.min(MAX_USED_SHARE)
-}
 
 struct FurtherConnection {
     client: NodeClient,
@@ -70,7 +53,7 @@ impl FurtherPings {
             let kept = self.idle.iter().filter(|it| it.client.target() == connection.client.target()).count();
             if !connection.client.is_connected() {
                 self.failed_at.insert(connection.client.target().clone(), connection.used_at);
-            } else if kept < MAX_IDLE && CONNECTIONS.available_permits() >= RESERVE {
+            } else if kept < FURTHER_CONNECTIONS && CONNECTIONS.available_permits() >= RESERVE {
                 self.idle.push(connection);
             }
         }

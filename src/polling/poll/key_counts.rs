@@ -1,6 +1,6 @@
 //! Counts all keys of the primaries, in the background between polls. The number of orphaned keys is the difference
 //! between DBSIZE and the keys in the node's own slots, so all of these slots have to be counted: rarely, one node at a
-//! time, over a connection that is closed afterwards. The next poll includes the count.
+//! time. The next poll includes the count.
 //!
 //! A count that stops early continues later at the same slot. The part that was counted is kept in the history, so it survives a reload. If
 //! a count finds orphaned keys, a second count of all 16384 slots follows, to find out which slots hold them.
@@ -8,7 +8,6 @@
 //! A replica is counted only if the history asks for that, and then in all slots.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use tokio::sync::mpsc::error::TryRecvError;
@@ -16,8 +15,9 @@ use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout_at};
 
-use crate::query::{Connector, KeyCountError, NodeClient};
-use crate::schedule::{RETRY_AFTER_REFUSAL, Schedule};
+use super::nodes::Nodes;
+use crate::query::{AdmittedRead, KeyCountError, ReadKind};
+use crate::schedule::Schedule;
 use crate::system_clock::now;
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::commands::Replies;
@@ -37,6 +37,9 @@ const DISTANT: Duration = Duration::from_millis(5);
 
 /// The pipelines to a distant node grow up to this many slots, because each pipeline costs a round trip.
 const MAX_SLOTS_PER_PIPELINE: usize = 4096;
+
+/// The bytes of the reply for one slot.
+const COUNT_BYTES: u64 = 12;
 
 /// Ratio of the pause after a pipeline to the time that the server has worked on the pipeline.
 const PAUSE_FACTOR: u32 = 4;
@@ -77,7 +80,7 @@ pub(super) struct KeyCounter {
     interval: Duration,
     /// Before this time, keys are counted between the polls only if the history requests that.
     first_count_at: MonotonicTime,
-    connector: Arc<Connector>,
+    timeout: Duration,
     running: Option<RunningCount>,
     pub(super) partial: PartialKeyCounts,
     nodes: BTreeMap<Target, CountedNode>,
@@ -96,18 +99,24 @@ struct CountedNode {
     commands: u64,
 }
 
+impl CountedNode {
+    fn has_refused(&self) -> bool {
+        self.error.as_ref().is_some_and(|error| !error.refusals.is_empty())
+    }
+}
+
 impl KeyCounter {
     /// Counts each primary once per `interval` from `first_count_at` on, and continues the `partial` counts.
     pub(super) fn new(
         interval: Duration,
         first_count_at: MonotonicTime,
-        connector: Arc<Connector>,
+        timeout: Duration,
         partial: PartialKeyCounts,
     ) -> Self {
         Self {
             interval,
             first_count_at,
-            connector,
+            timeout,
             running: None,
             partial,
             nodes: BTreeMap::new(),
@@ -119,14 +128,14 @@ impl KeyCounter {
     /// Counts the keys of the primaries that are due, one after the other, until none is due or the future is dropped. With only one count
     /// per poll, the last of 500 primaries would wait for most of an hour, and lost keys are only detected in slots that were counted
     /// before.
-    pub(super) async fn count_due(&mut self, view: &ClusterView, schedule: &mut Schedule) {
+    pub(super) async fn count_due(&mut self, view: &ClusterView, nodes: &Nodes, schedule: &mut Schedule) {
         let due_at = now();
         if due_at < self.first_count_at && self.requested.is_empty() {
             return;
         }
 
         loop {
-            self.start_next(view, schedule, due_at, MAX_TIME_PER_NODE);
+            self.start_next(view, nodes, schedule, due_at, MAX_TIME_PER_NODE);
             let Some(running) = &mut self.running else { return };
             let part = running.parts.recv().await;
             self.add_part(part, schedule);
@@ -137,6 +146,7 @@ impl KeyCounter {
     fn start_next(
         &mut self,
         view: &ClusterView,
+        nodes: &Nodes,
         schedule: &mut Schedule,
         due_at: MonotonicTime,
         max_time: Duration,
@@ -145,12 +155,19 @@ impl KeyCounter {
             return;
         }
 
-        let next = list_counted_nodes(view, &self.requested)
-            .min_by_key(|(target, _)| schedule.node(target).next_key_count);
-        let Some((target, node_table)) = next else { return };
-        if schedule.node(target).next_key_count > due_at {
-            return;
+        let mut due = Vec::new();
+        for (target, node_table) in list_counted_nodes(view, &self.requested) {
+            let next_count = schedule.node(target).next_key_count;
+            if next_count <= due_at {
+                due.push((next_count, target, node_table));
+            }
         }
+        due.sort_by_key(|(next_count, ..)| *next_count);
+
+        let admitted = due.into_iter().find_map(|(_, target, node_table)| {
+            Some((target, node_table, nodes.admit(view, node_table.myself, ReadKind::KeyCount).ok()?))
+        });
+        let Some((target, node_table, read)) = admitted else { return };
 
         let known = view.snapshots_by_target();
         self.partial.retain(|target, _| known.contains_key(target));
@@ -167,8 +184,7 @@ impl KeyCounter {
         let slots = count.slots.iter().skip(count.keys_by_slot.len()).collect();
         let (sender, parts) = unbounded_channel();
         let mut task = JoinSet::new();
-        let client = NodeClient::new(target.clone(), Arc::clone(&self.connector));
-        task.spawn(count_slots(client, slots, max_time, self.connector.timeout, sender));
+        task.spawn(count_slots(read, slots, max_time, self.timeout, sender));
         self.running = Some(RunningCount { target, started_at: now(), parts, _task: task });
     }
 
@@ -197,8 +213,7 @@ impl KeyCounter {
                 continue;
             }
             let Some(target) = &member.target else { continue };
-            let error = self.nodes.get(target).and_then(|node| node.error.as_ref());
-            if error.is_none_or(|error| error.refusals.is_empty()) {
+            if !self.nodes.get(target).is_some_and(CountedNode::has_refused) {
                 schedule.count_slots.insert(target.clone(), slots);
             }
         }
@@ -215,11 +230,17 @@ impl KeyCounter {
     }
 
     /// Counts all primaries now. Those that are not counted within `limit` get a timeout as the reason.
-    pub(super) async fn count_all(&mut self, view: &ClusterView, schedule: &mut Schedule, limit: Duration) {
+    pub(super) async fn count_all(
+        &mut self,
+        view: &ClusterView,
+        nodes: &Nodes,
+        schedule: &mut Schedule,
+        limit: Duration,
+    ) {
         let max_time = limit / (1 + list_counted_nodes(view, &self.requested).count() as u32);
         let deadline = Instant::now() + limit;
         loop {
-            self.start_next(view, schedule, now(), max_time);
+            self.start_next(view, nodes, schedule, now(), max_time);
             let Some(running) = &mut self.running else { break };
             let Ok(part) = timeout_at(deadline.into(), running.parts.recv()).await else { break };
             self.add_part(part, schedule);
@@ -228,8 +249,9 @@ impl KeyCounter {
         self.running = None;
         let overdue = QueryError::Timeout { during: "counting keys", after_ms: limit.as_millis() as u64 };
         for (target, _) in list_counted_nodes(view, &self.requested) {
-            if schedule.node(target).next_key_count <= now() {
-                self.nodes.entry(target.clone()).or_default().error = Some(overdue.clone().into());
+            let node = self.nodes.entry(target.clone()).or_default();
+            if schedule.node(target).next_key_count <= now() && !node.has_refused() {
+                node.error = Some(overdue.clone().into());
             }
         }
     }
@@ -258,8 +280,9 @@ impl KeyCounter {
     }
 
     /// Makes the key count due at once on the nodes that [`Self::add_to_replies`] has marked for a retry.
-    pub(super) fn schedule_retries(&mut self, schedule: &mut Schedule) {
+    pub(super) fn schedule_retries(&mut self, nodes: &Nodes, schedule: &mut Schedule) {
         for target in self.to_retry.drain(..) {
+            nodes.forget_refusal(&target, ReadKind::KeyCount);
             schedule.node(&target).next_key_count = MonotonicTime::default();
         }
     }
@@ -274,13 +297,8 @@ impl KeyCounter {
             // The time for this node is over. Its count continues after those of the other nodes that are due.
             None => now(),
             Some(Err(error)) => {
-                let pause = if error.refusals.is_empty() {
-                    RETRY_AFTER_ERROR.min(self.interval)
-                } else {
-                    RETRY_AFTER_REFUSAL.max(self.interval)
-                };
                 node.error = Some(error);
-                now().plus(pause)
+                now().plus(RETRY_AFTER_ERROR.min(self.interval))
             }
             Some(Ok(part)) => {
                 node.commands += part.commands;
@@ -321,7 +339,7 @@ fn start_count(slots: SlotSet) -> KeyCount {
 
 /// Counts the keys in these slots for at most `max_time`, and sends the result of each pipeline.
 async fn count_slots(
-    mut client: NodeClient,
+    mut read: AdmittedRead,
     slots: Vec<u16>,
     max_time: Duration,
     timeout: Duration,
@@ -336,9 +354,9 @@ async fn count_slots(
     loop {
         let slots = left.split_off(..size.min(left.len())).unwrap_or_default();
         let sent = Instant::now();
-        let commands_before = client.commands();
-        let counted = client.count_keys(slots).await;
-        let part = counted.map(|count| CountedPart { count, commands: client.commands() - commands_before });
+        let counted = read.count_keys(slots).await;
+        let commands = read.take_commands();
+        let part = counted.map(|count| CountedPart { count, commands });
 
         let is_over = part.is_err() || left.is_empty() || started.elapsed() > max_time;
         let delivery = parts.send(part);
@@ -353,7 +371,7 @@ async fn count_slots(
         let network_time = if fastest >= DISTANT { fastest * 2 } else { Duration::ZERO };
         let may_grow = took < network_time.min(timeout / 4);
         size = if may_grow { size * 2 } else { size / 2 };
-        size = size.clamp(SLOTS_PER_PIPELINE, MAX_SLOTS_PER_PIPELINE);
+        size = read.count_fitting(COUNT_BYTES, size.clamp(SLOTS_PER_PIPELINE, MAX_SLOTS_PER_PIPELINE));
 
         let server_time = took.saturating_sub(network_time);
         sleep(server_time * PAUSE_FACTOR).await;

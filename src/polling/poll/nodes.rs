@@ -13,11 +13,10 @@ use tokio::sync::Semaphore;
 use tokio::time::timeout_at;
 
 use super::concurrency_limit::ConcurrencyLimit;
-use super::further_pings::is_short_of_places;
 use super::pings::PingedNode;
 use super::worker::{MAX_NODES_INLINE, Worker};
-use crate::config::Poll;
-use crate::query::{Connector, GRACE, LOOK_INTERVAL, NodeClient, OpenWait};
+use crate::config::{Cluster, Poll};
+use crate::query::{AdmittedRead, Connector, GRACE, LOOK_INTERVAL, NodeClient, OpenWait, ReadKind};
 use crate::schedule::{Schedule, TableChanges};
 use rce_analysis::history::History;
 use rce_analysis::poll_result::{self, PollResult};
@@ -25,9 +24,10 @@ use rce_cluster::commands::{CommandId, Replies};
 use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
-use rce_cluster::model::errors::ErrorCause;
 use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::node_snapshot::pings::Pings;
+use rce_cluster::model::read_failure::ReadFailure;
+use rce_cluster::model::time::MonotonicTime;
 use rce_cluster::parse::{ParseCache, add_growing_replies};
 use rce_trackers::requests::serves_clients;
 
@@ -90,8 +90,8 @@ impl PolledNodes {
 /// The clients of the nodes of one cluster.
 pub(super) struct Nodes {
     settings: Poll,
-    pub(super) connector: Arc<Connector>,
-    pub(super) clients: BTreeMap<Target, NodeClient>,
+    connector: Arc<Connector>,
+    clients: BTreeMap<Target, NodeClient>,
     /// Whether the reply to each command is kept after it was parsed.
     pub(super) keeps_replies: bool,
     pub(super) worker: Worker,
@@ -113,19 +113,44 @@ impl Nodes {
         self.clients.retain(|target, _| targets.contains(target));
     }
 
-    /// Records which nodes are too close to `maxclients` for further connections. A node that does not reply keeps its last state, unless
-    /// it has refused the connection because of that limit.
-    pub(super) fn update_free_places(&self, view: &ClusterView) {
-        let clients_ratio = self.connector.cluster.limits.clients_ratio;
-        for member in &view.members {
-            let Some(client) = member.snapshot.as_ref().and_then(|it| self.clients.get(&it.target)) else {
-                continue;
-            };
+    /// The configuration of the cluster.
+    pub(super) fn cluster(&self) -> &Cluster {
+        &self.connector.cluster
+    }
 
-            if let Some(node) = view.replying_node(member.id) {
-                client.idle.lock().is_short_of_places = is_short_of_places(node, clients_ratio);
-            } else if member.error_cause() == Some(ErrorCause::ConnectionLimit) {
-                client.idle.lock().is_short_of_places = true;
+    fn find_client(&self, member: &Member) -> Option<&NodeClient> {
+        self.clients.get(&member.snapshot.as_ref()?.target)
+    }
+
+    /// Admits a read between the polls on a node of `view`, or returns why the node does not get it now. This is the only way for a reader
+    /// to reach a node.
+    pub(super) fn admit(
+        &self,
+        view: &ClusterView,
+        id: NodeId,
+        kind: ReadKind,
+    ) -> Result<AdmittedRead, ReadFailure> {
+        let node = view.replying_node(id).ok_or(ReadFailure::Failed)?;
+        self.find_client(node.member).ok_or(ReadFailure::Failed)?.admit(node, kind)
+    }
+
+    /// When the pause after a member's last refusal of a read ends or has ended; `None` if the last read was not refused.
+    pub(super) fn find_retry_time(&self, member: &Member, kind: ReadKind) -> Option<MonotonicTime> {
+        self.find_client(member)?.find_retry_time(kind)
+    }
+
+    /// Ends the pause of a read that a node has refused.
+    pub(super) fn forget_refusal(&self, target: &Target, kind: ReadKind) {
+        if let Some(client) = self.clients.get(target) {
+            client.forget_refusal(kind);
+        }
+    }
+
+    /// Records what a poll shows about the limits of the nodes.
+    pub(super) fn update_limits(&self, view: &ClusterView, previous: Option<&ClusterView>) {
+        for member in &view.members {
+            if let Some(client) = self.find_client(member) {
+                client.update_limits(member, view, previous);
             }
         }
     }
@@ -141,9 +166,7 @@ impl Nodes {
 
         let mut nodes = Vec::with_capacity(result.view.members.len());
         for (member, load, requests) in izip!(&result.view.members, &history.loads, &history.requests) {
-            let Some(client) = member.snapshot.as_ref().and_then(|it| self.clients.get(&it.target)) else {
-                continue;
-            };
+            let Some(client) = self.find_client(member) else { continue };
             if let Some(usual) = load.usual_response {
                 client.idle.lock().path = Duration::from_secs_f64(usual);
             }
@@ -180,46 +203,30 @@ impl Nodes {
         }
     }
 
-    /// Whether a member has replied in the last poll, and has not refused this command on its connection.
-    pub(super) fn can_send(&self, member: &Member, command: CommandId) -> bool {
-        let client = member.replies_at().and_then(|target| self.clients.get(target));
-        client.is_some_and(|client| client.can_send(command))
-    }
-
-    /// Calls `read` for each of the `due` members with its value and the client of its polls, and passes each result to `add`. It returns
-    /// within the `time_left` until the next poll. An interrupted read closes its connection, so none starts in the last half of the timeout.
-    pub(super) async fn read_between_polls<'a, T, F: Future>(
-        &'a mut self,
-        due: Vec<(&Member, T)>,
+    /// Runs reads that must end within the `time_left` until the next poll, and returns the results of those that do. An interrupted read
+    /// closes its connection, so none starts in the last half of the timeout.
+    pub(super) async fn finish_reads<F: Future>(
+        &self,
+        reads: Vec<F>,
         nodes_at_once: usize,
         time_left: Duration,
-        read: fn(&'a mut NodeClient, T) -> F,
-        mut add: impl FnMut(NodeId, F::Output),
-    ) {
+    ) -> Vec<F::Output> {
         let end = Instant::now() + time_left;
         let latest_start = Instant::now() + time_left.saturating_sub(self.settings.timeout / 2);
-        let mut by_target = BTreeMap::new();
-        for (member, value) in due {
-            by_target.extend(member.replies_at().map(|target| (target, (member.id, value))));
-        }
 
-        let mut reads = Vec::new();
-        for (target, client) in &mut self.clients {
-            let Some((node, value)) = by_target.remove(target) else { continue };
-            reads.push(async move {
+        let mut timed_reads = Vec::new();
+        for read in reads {
+            timed_reads.push(async move {
                 if Instant::now() >= latest_start {
                     return None;
                 }
-                Some((node, timeout_at(end.into(), Box::pin(read(client, value))).await.ok()?))
+                timeout_at(end.into(), read).await.ok()
             });
         }
 
-        let mut results = pin!(ConcurrencyLimit::new(nodes_at_once, self.settings.timeout).run_all(reads));
-        while let Some(result) = results.next().await {
-            if let Some((node, output)) = result {
-                add(node, output);
-            }
-        }
+        let limit = ConcurrencyLimit::new(nodes_at_once, self.settings.timeout);
+        let results: Vec<_> = limit.run_all(timed_reads).collect().await;
+        results.into_iter().flatten().collect()
     }
 
     /// Queries these nodes. Connected nodes are queried within the concurrency limit. All others start at once, because connecting may take

@@ -21,7 +21,7 @@ impl Poller {
     /// # Errors
     /// The first node that did not reply, with the reason.
     pub async fn query_slot_statistics(&self, view: &ClusterView) -> Result<StatisticsByNode, String> {
-        slot_statistics::read_primaries(view, &self.nodes.connector).await
+        slot_statistics::read_primaries(view, &self.nodes).await
     }
 
     /// Polls a last time, and adds notes that name the clients which replicas redirect. It is for callers that run too briefly to observe a
@@ -33,7 +33,7 @@ impl Poller {
             tokio::time::sleep(self.poll_settings.interval).await;
             result = self.poll().await;
         }
-        let notes = redirected_clients::note_clients(&result, &self.nodes.connector).await;
+        let notes = redirected_clients::note_clients(&result, &self.nodes).await;
         result.notes.extend(notes);
         result
     }
@@ -42,7 +42,7 @@ impl Poller {
     /// primaries could not be counted within `limit`.
     pub async fn count_all_keys(&mut self, limit: Duration) {
         if let Some(view) = &self.history.last_view {
-            self.key_counter.count_all(view, &mut self.schedule, limit).await;
+            self.key_counter.count_all(view, &self.nodes, &mut self.schedule, limit).await;
         }
     }
 }

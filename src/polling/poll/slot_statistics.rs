@@ -2,18 +2,19 @@
 //! find the hot slots of a node while a check reports its load. Hot slots are read between the polls, and the next poll includes them.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures_util::{StreamExt, stream};
 use tokio::time::sleep;
 
 use super::background_reads::BackgroundReads;
-use crate::query::{Connector, NodeClient};
+use super::nodes::Nodes;
+use crate::query::{AdmittedRead, ReadKind};
 use crate::schedule::Schedule;
 use crate::system_clock::now;
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::address::Target;
+use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::node_snapshot::SlotStat;
 use rce_diagnosis::checks::ExtraQuery;
@@ -34,13 +35,12 @@ pub(crate) type HotSlots = BTreeMap<Target, Vec<HotSlot>>;
 pub(super) struct HotSlotReader {
     reads: BackgroundReads<Target, Vec<HotSlot>>,
     interval: Duration,
-    connector: Arc<Connector>,
 }
 
 impl HotSlotReader {
     /// A reader that reads the statistics of each busy node once per `interval`.
-    pub(super) fn new(interval: Duration, connector: Arc<Connector>) -> Self {
-        Self { reads: BackgroundReads::default(), interval, connector }
+    pub(super) fn new(interval: Duration) -> Self {
+        Self { reads: BackgroundReads::default(), interval }
     }
 
     /// Adds to `hot_slots` the results that have arrived since the last call.
@@ -52,25 +52,26 @@ impl HotSlotReader {
     pub(super) fn read_busy_nodes(
         &mut self,
         result: &PollResult,
+        nodes: &Nodes,
         schedule: &mut Schedule,
         known: &mut HotSlots,
     ) {
         let busy = find_busy_nodes(result);
-        known.retain(|target, _| busy.contains(target));
+        known.retain(|target, _| busy.contains_key(target));
 
         let is_idle = self.reads.is_empty();
-        for target in busy {
+        for (target, id) in busy {
             let node = schedule.node(&target);
             if is_idle && node.next_hot_slots <= now() {
                 node.next_hot_slots = now().plus(self.interval);
-                let client = NodeClient::new(target.clone(), Arc::clone(&self.connector));
-                self.reads.start(target, read_hot_slots(client));
+                let Ok(read) = nodes.admit(&result.view, id, ReadKind::SlotStatistics) else { continue };
+                self.reads.start(target, read_hot_slots(read));
             }
         }
     }
 }
 
-fn find_busy_nodes(result: &PollResult) -> Vec<Target> {
+fn find_busy_nodes(result: &PollResult) -> BTreeMap<Target, NodeId> {
     let results = result
         .problems
         .check_results()
@@ -79,29 +80,31 @@ fn find_busy_nodes(result: &PollResult) -> Vec<Target> {
     let findings = results.flat_map(|check_result| check_result.state.findings());
     let labels: Vec<_> = findings.flat_map(|finding| &finding.subject.nodes).collect();
     let members = result.view.members.iter().filter(|member| labels.contains(&&member.label));
-    members.filter_map(|member| member.target.clone()).collect()
+    members.filter_map(|member| Some((member.target.clone()?, member.id))).collect()
 }
 
 /// Finds the hot slots of a node by comparing two readings of its slot statistics. The list is empty if the node has no statistics or does
 /// not reply.
-async fn read_hot_slots(mut client: NodeClient) -> Vec<HotSlot> {
+async fn read_hot_slots(mut read: AdmittedRead) -> Vec<HotSlot> {
     let started = Instant::now();
-    let Ok(Some(first)) = client.query_slot_statistics().await else { return Vec::new() };
+    let Ok(Some(first)) = read.query_slot_statistics().await else { return Vec::new() };
 
     sleep(TIME_BETWEEN_READINGS).await;
-    let Ok(Some(last)) = client.query_slot_statistics().await else { return Vec::new() };
+    let Ok(Some(last)) = read.query_slot_statistics().await else { return Vec::new() };
     find_hot_slots(&first, &last, started.elapsed().as_secs_f64())
 }
 
 /// Reads the statistics of all reachable primaries that have any.
-pub(super) async fn read_primaries(
-    view: &ClusterView,
-    connector: &Arc<Connector>,
-) -> Result<StatisticsByNode, String> {
-    let primaries = view.members.iter().filter(|member| member.is_primary() && member.is_up());
-    let queries = primaries.filter_map(|member| member.target.clone()).map(async |target| {
-        (NodeClient::new(target.clone(), Arc::clone(connector)).query_slot_statistics().await, target)
-    });
+pub(super) async fn read_primaries(view: &ClusterView, nodes: &Nodes) -> Result<StatisticsByNode, String> {
+    let mut queries = Vec::new();
+    for member in view.members.iter().filter(|member| member.is_primary() && member.is_up()) {
+        let Some(target) = member.target.clone() else { continue };
+        match nodes.admit(view, member.id, ReadKind::SlotStatistics) {
+            Ok(mut read) => queries.push(async move { (read.query_slot_statistics().await, target) }),
+            Err(failure) if failure.is_refusal() => {}
+            Err(_) => return Err(format!("CLUSTER SLOT-STATS of {target}: an earlier query has failed")),
+        }
+    }
     let mut replies = stream::iter(queries).buffer_unordered(NODES_AT_ONCE);
 
     let mut by_node = BTreeMap::new();

@@ -1,17 +1,17 @@
 //! Sends the requests for watched keys. They begin at the end of each poll, when the owners of the keys are known.
 //!
-//! The requests use separate connections, so that a failed read does not make the node count as down. The poll waits for them for at most
+//! A failed read does not make the node count as down. The poll waits for them for at most
 //! half of the timeout, and not at all for a node whose last reads have failed. Later replies become part of the next poll.
 
 use std::collections::BTreeMap;
 use std::panic::resume_unwind;
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use tokio::task::JoinSet;
 
-use crate::config::Poll;
-use crate::query::{Connector, NodeClient};
+use super::nodes::Nodes;
+use crate::config::{Cluster, Poll};
+use crate::query::{AdmittedRead, ReadKind};
 use crate::system_clock::{now, wall_clock};
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
@@ -34,9 +34,8 @@ pub(super) enum KeyWait {
 pub(super) struct KeyReader {
     plan: ReadPlan,
     settings: Poll,
-    connector: Arc<Connector>,
-    /// The idle connections for reading watched keys, by node. While a request runs, its task owns the connection.
-    clients: BTreeMap<NodeId, NodeClient>,
+    /// The last read on each node, which keeps its connection. While a request runs, its task owns the read.
+    reads: BTreeMap<NodeId, AdmittedRead>,
     tasks: JoinSet<FinishedRequest>,
     /// No request starts later than this, so that the reads end before the next poll.
     latest_start: Instant,
@@ -44,21 +43,16 @@ pub(super) struct KeyReader {
 
 struct FinishedRequest {
     node: NodeId,
-    client: NodeClient,
+    read: Option<AdmittedRead>,
     replies: Result<Vec<(KeyCall, Reply)>, QueryError>,
 }
 
 impl KeyReader {
-    pub(super) fn new(settings: Poll, connector: Arc<Connector>, histories: KeyHistories) -> Self {
+    pub(super) fn new(settings: Poll, cluster: &Cluster, histories: KeyHistories) -> Self {
         Self {
-            plan: ReadPlan::new(
-                &connector.cluster.watched_keys,
-                &connector.cluster.watched_schedules,
-                histories,
-            ),
+            plan: ReadPlan::new(&cluster.watched_keys, &cluster.watched_schedules, histories),
             settings,
-            connector,
-            clients: BTreeMap::new(),
+            reads: BTreeMap::new(),
             tasks: JoinSet::new(),
             latest_start: Instant::now(),
         }
@@ -76,13 +70,14 @@ impl KeyReader {
     pub(super) async fn read_keys(
         &mut self,
         view: &ClusterView,
+        nodes: &Nodes,
         own_reads: &mut OwnReadCounter,
         is_slow_poll: bool,
         wait: KeyWait,
     ) -> Vec<WatchedKey> {
         // Replacing the set aborts the requests of the previous poll that still run.
         self.tasks = JoinSet::new();
-        self.clients.retain(|id, _| view.member(*id).is_some_and(Member::is_primary));
+        self.reads.retain(|id, _| view.member(*id).is_some_and(Member::is_primary));
         self.plan.start_poll(view, is_slow_poll);
 
         let short_wait = self.settings.timeout / 2;
@@ -90,8 +85,8 @@ impl KeyReader {
         self.latest_start = Instant::now() + time_left.max(short_wait);
 
         match wait {
-            KeyWait::Short => self.await_expected_replies(view, own_reads, short_wait).await,
-            KeyWait::Complete => self.finish_reads(view, own_reads).await,
+            KeyWait::Short => self.await_expected_replies(view, nodes, own_reads, short_wait).await,
+            KeyWait::Complete => self.finish_reads(view, nodes, own_reads).await,
         }
         self.plan.summarize()
     }
@@ -99,51 +94,62 @@ impl KeyReader {
     async fn await_expected_replies(
         &mut self,
         view: &ClusterView,
+        nodes: &Nodes,
         own_reads: &mut OwnReadCounter,
         limit: Duration,
     ) {
         let deadline = Instant::now() + limit;
-        self.start_requests(view);
+        self.start_requests(view, nodes);
         while self.plan.expects_replies() && Instant::now() < deadline {
             let next = tokio::time::timeout_at(deadline.into(), self.await_request()).await;
             let Ok(Some(request)) = next else { return };
             self.add_result(request, view, own_reads);
-            self.start_requests(view);
+            self.start_requests(view, nodes);
         }
     }
 
     /// Reads the keys that the poll has not waited for. The future may be dropped at any time.
-    pub(super) async fn finish_reads(&mut self, view: &ClusterView, own_reads: &mut OwnReadCounter) {
-        self.start_requests(view);
+    pub(super) async fn finish_reads(
+        &mut self,
+        view: &ClusterView,
+        nodes: &Nodes,
+        own_reads: &mut OwnReadCounter,
+    ) {
+        self.start_requests(view, nodes);
         while let Some(request) = self.await_request().await {
             self.add_result(request, view, own_reads);
-            self.start_requests(view);
+            self.start_requests(view, nodes);
         }
     }
 
     /// Starts the next request for watched keys on each node that has no running request.
-    fn start_requests(&mut self, view: &ClusterView) {
+    fn start_requests(&mut self, view: &ClusterView, nodes: &Nodes) {
         if Instant::now() > self.latest_start {
             return;
         }
 
         for node in self.plan.list_idle_nodes() {
             let Some(member) = view.member(node) else { continue };
-            let Some(snapshot) = &member.snapshot else { continue };
-            let Some(calls) = self.plan.take_request(member, estimate_server_time(view, node)) else {
+            let mut read = nodes.admit(view, node, ReadKind::WatchedKeys).ok();
+            let reply_limit = read.as_ref().map_or(0, AdmittedRead::reply_limit);
+            let Some(calls) = self.plan.take_request(member, estimate_server_time(view, node), reply_limit)
+            else {
                 continue;
             };
 
-            let known = self.clients.remove(&node).filter(|client| *client.target() == snapshot.target);
-            let mut client = known.unwrap_or_else(|| {
-                NodeClient::for_probes(snapshot.target.clone(), Arc::clone(&self.connector))
-            });
+            if let Some((read, earlier)) = read.as_mut().zip(self.reads.remove(&node)) {
+                read.reuse_connection(earlier);
+            }
+            let poll_error = member.query_error().cloned();
             self.tasks.spawn(async move {
-                // The future is boxed. An idle socket keeps the waker of its last query, and would thereby keep the memory of an unboxed
-                // future.
-                let replies = Box::pin(client.read_keys(&calls)).await;
+                let replies = match &mut read {
+                    Some(read) => read.read_keys(&calls).await,
+                    None => {
+                        Err(poll_error.unwrap_or_else(|| QueryError::Connect("no reply to INFO".to_owned())))
+                    }
+                };
                 let replies = replies.map(|replies| calls.into_iter().zip(replies).collect());
-                FinishedRequest { node, client, replies }
+                FinishedRequest { node, read, replies }
             });
         }
     }
@@ -157,8 +163,8 @@ impl KeyReader {
     }
 
     fn add_result(&mut self, request: FinishedRequest, view: &ClusterView, own_reads: &mut OwnReadCounter) {
-        let FinishedRequest { node, client, replies } = request;
-        self.clients.insert(node, client);
+        let FinishedRequest { node, read, replies } = request;
+        self.reads.extend(read.map(|read| (node, read)));
         match replies {
             Ok(replies) => {
                 self.plan.add_replies(node, replies, view, estimate_server_time(view, node), own_reads);

@@ -8,12 +8,12 @@ use rce_cluster::model::reply::Reply;
 
 /// Why keys could not be counted.
 #[derive(Clone, Debug)]
-pub struct KeyCountError {
+pub(crate) struct KeyCountError {
     /// Why the count failed.
-    pub error: QueryError,
+    pub(crate) error: QueryError,
     /// The error replies to commands that the user may not run, or that the server does not have. The server would refuse these commands
     /// again.
-    pub refusals: Vec<CommandReply>,
+    pub(crate) refusals: Vec<CommandReply>,
 }
 
 impl From<QueryError> for KeyCountError {

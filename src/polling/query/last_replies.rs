@@ -38,11 +38,6 @@ impl LastReplies {
         id.definition().need == Need::Optional && self.get(id).is_some_and(is_denial)
     }
 
-    /// Whether the server lacks a command, or the user lacks its permission.
-    pub(super) fn is_refused(&self, id: CommandId) -> bool {
-        self.get(id).is_some_and(is_refusal)
-    }
-
     /// Records a reply that was no part of a poll, if it refuses its command.
     pub(super) fn record_refusal(&mut self, reply: &CommandReply) {
         if is_refusal(&reply.reply) {

@@ -11,7 +11,6 @@ use super::auth::Login;
 use super::connect::Connector;
 use super::connection::{Commands, Connection, QueryFailure};
 use super::deadline::{Deadline, QueryStep};
-use super::key_count::KeyCountError;
 use super::long_replies::find_end_of_pause;
 use super::open_wait::RoundTrip;
 use super::refused_users::RefusedUsers;
@@ -22,21 +21,14 @@ use crate::system_clock;
 use rce_cluster::commands::{CommandId, CommandReply, Replies};
 use rce_cluster::model::address::Target;
 use rce_cluster::model::errors::{ClassifiedError, ErrorCause, QueryError};
-use rce_cluster::model::node_snapshot::{KeyCount, SlotStat};
 use rce_cluster::model::reply::Reply;
-use rce_cluster::model::slots::SLOT_COUNT;
-use rce_cluster::model::watched_keys::key_commands::KeyCall;
-use rce_cluster::parse::parse_slot_stats;
-
-/// Slots in one request for statistics.
-const SLOTS_PER_REQUEST: u16 = 2048;
 
 type QueryResult = Result<Responses, QueryFailure>;
 
 /// Queries one node over a persistent connection, which is opened with the first query and again after it was lost.
 pub struct NodeClient {
     target: Target,
-    connector: Arc<Connector>,
+    pub(super) connector: Arc<Connector>,
     pub(crate) idle: SharedConnection,
     /// Number of PINGs that were sent between the polls, as of the last poll.
     pub(crate) sent_pings: u64,
@@ -47,6 +39,8 @@ pub struct NodeClient {
     long_replies_paused_until: Option<Instant>,
     /// Whether this client only examines late replies, or reads keys. Its connections and commands then count as those of a probe.
     is_probe: bool,
+    /// Whether this client sends the requests of a read over the connection of the polls.
+    pub(super) shares_connection: bool,
     refused_users: RefusedUsers,
 }
 
@@ -62,6 +56,7 @@ impl NodeClient {
             commands: 0,
             long_replies_paused_until: None,
             is_probe: false,
+            shares_connection: false,
             refused_users: RefusedUsers::default(),
         }
     }
@@ -69,6 +64,12 @@ impl NodeClient {
     /// Creates a client whose connections do not count as those of the polls.
     pub(crate) fn for_probes(target: Target, connector: Arc<Connector>) -> Self {
         Self { is_probe: true, ..Self::new(target, connector) }
+    }
+
+    /// Creates a client that sends its requests over the connection of this one.
+    pub(super) fn share_connection(&self) -> Self {
+        let client = Self::new(self.target.clone(), Arc::clone(&self.connector));
+        Self { idle: self.idle.clone(), shares_connection: true, ..client }
     }
 
     /// The address or socket to which the client connects.
@@ -81,13 +82,8 @@ impl NodeClient {
         self.idle.lock().connection.is_some()
     }
 
-    pub(crate) fn disconnect(&mut self) {
+    fn disconnect(&mut self) {
         self.idle.lock().connection = None;
-    }
-
-    /// Number of commands that the node has replied to.
-    pub fn commands(&self) -> u64 {
-        self.commands
     }
 
     /// Makes the next query send a command that is otherwise left to slow polls. Does nothing if the node's last reply to it was an error.
@@ -105,7 +101,16 @@ impl NodeClient {
         let mut replies = Replies::new(self.target.clone(), system_clock::now());
         let started = Instant::now();
         let cluster = Arc::clone(&self.connector.cluster);
-        let result = self.send_for_poll(Commands::Due(options, &cluster)).await;
+        let deadline = Deadline::after(started, self.connector.timeout);
+
+        // A read that still waits for its reply holds up the poll no longer than the node itself would.
+        let shared = self.idle.clone();
+        let turn = deadline.run(QueryStep::FirstReply, shared.await_turn()).await;
+        let result = match &turn {
+            Ok(_) => self.send_for_poll(Commands::Due(options, &cluster), deadline).await,
+            Err(timeout) => Err(timeout.clone().into()),
+        };
+
         self.sent_pings = self.idle.lock().sent_pings;
         let responses = match result {
             Ok(responses) => responses,
@@ -132,7 +137,14 @@ impl NodeClient {
 
     /// Sends only these commands, and adds their replies to those of the same poll.
     pub(crate) async fn query_more(&mut self, commands: &[CommandId], mut replies: Replies) -> Replies {
-        match self.send_for_poll(Commands::Only(commands)).await {
+        let deadline = Deadline::after(Instant::now(), self.connector.timeout);
+        let shared = self.idle.clone();
+        let _turn = match deadline.run(QueryStep::FirstReply, shared.await_turn()).await {
+            Ok(turn) => turn,
+            Err(timeout) => return replies.with_error(timeout),
+        };
+
+        match self.send_for_poll(Commands::Only(commands), deadline).await {
             Ok(responses) => {
                 if let Some(connection) = &mut self.idle.lock().connection {
                     connection.last_replies.record_denials(&responses.command_replies);
@@ -144,70 +156,15 @@ impl NodeClient {
         replies
     }
 
-    /// Counts the keys of these slots, and all keys of the node before and after them.
-    pub async fn count_keys(&mut self, slots: &[u16]) -> Result<KeyCount, KeyCountError> {
-        self.send(Commands::KeyCount(slots)).await.map_err(|failure| failure.reason.error)?.key_count()
-    }
-
-    /// Reads CLUSTER SLOT-STATS of all slots; `None` if the server does not have the command or refuses it. Each part of the
-    /// slots has the whole timeout.
-    pub async fn query_slot_statistics(&mut self) -> Result<Option<Vec<SlotStat>>, QueryError> {
-        let mut statistics = Vec::new();
-        for first in (0..SLOT_COUNT).step_by(SLOTS_PER_REQUEST.into()) {
-            let responses = self.send(Commands::SlotStatistics(first, first + SLOTS_PER_REQUEST - 1)).await;
-            for part in responses.map_err(|failure| failure.reason.error)?.command_replies {
-                let Ok(part) = parse_slot_stats(&part.reply) else { return Ok(None) };
-                statistics.extend(part);
-            }
-        }
-        Ok(Some(statistics))
-    }
-
-    /// Sends commands for watched keys, and returns one reply for each. The client must be one [`Self::for_probes`].
-    pub(crate) async fn read_keys(&mut self, calls: &[KeyCall]) -> Result<Vec<Reply>, QueryError> {
-        let result = self.send(Commands::Keys(calls)).await;
-
-        self.report_probe_commands();
-        // The records of late replies are dropped here. No poll collects them from this client, so they would pile up.
-        self.idle.lock().take_waits(system_clock::now());
-        Ok(result.map_err(|failure| failure.reason.error)?.key_replies)
+    /// Returns the number of commands that the node has replied to since the last call.
+    pub(super) fn take_commands(&mut self) -> u64 {
+        std::mem::take(&mut self.commands)
     }
 
     /// Adds the commands since the last call to those of the exporter, for a client that is not that of the polls.
-    pub(crate) fn report_probe_commands(&mut self) {
-        let commands = std::mem::take(&mut self.commands);
+    pub(super) fn report_probe_commands(&mut self) {
+        let commands = self.take_commands();
         self.connector.totals.update(&self.target, |totals| totals.probe_commands += commands);
-    }
-
-    /// Sends CLIENT LIST; `None` if the query fails. The error is dropped, because it could quote names of clients.
-    pub async fn list_clients(&mut self) -> Option<Arc<Reply>> {
-        self.query_privately(CommandId::ClientList).await
-    }
-
-    /// Sends a command whose reply has users' data; `None` if the query fails. The error is dropped, because it could quote that
-    /// data.
-    pub(crate) async fn query_privately(&mut self, id: CommandId) -> Option<Arc<Reply>> {
-        let mut responses = self.send(Commands::Only(&[id])).await.ok()?;
-        Some(responses.command_replies.pop()?.reply)
-    }
-
-    /// Sends calls of one command, and returns one reply for each; `None` if the query fails. The error is dropped, because it could quote
-    /// users' data. The connection remembers if the node refuses the command.
-    pub(crate) async fn send_calls(
-        &mut self,
-        id: CommandId,
-        calls: &[redis::Cmd],
-    ) -> Option<Vec<Arc<Reply>>> {
-        let replies = self.send(Commands::Calls(id, calls)).await.ok()?.command_replies;
-        if let Some(connection) = &mut self.idle.lock().connection {
-            connection.last_replies.record_refusal(replies.first()?);
-        }
-        Some(replies.into_iter().map(|reply| reply.reply).collect())
-    }
-
-    /// Whether the client has a connection on which the node has not refused this command.
-    pub(crate) fn can_send(&self, id: CommandId) -> bool {
-        self.idle.lock().connection.as_ref().is_some_and(|connection| !connection.last_replies.is_refused(id))
     }
 
     /// Sends only the PING that ends each request; `None` if there is no reply within `timeout`.
@@ -218,8 +175,21 @@ impl NodeClient {
         Some(RoundTrip { sent_at: timing.sent_at, replied_at: timing.sent_at.plus(timing.response_time?) })
     }
 
-    async fn send(&mut self, commands: Commands<'_>) -> QueryResult {
-        self.send_before(commands, Deadline::after(Instant::now(), self.connector.timeout)).await
+    /// Sends a request of a read between the polls. A client that shares the connection of the polls waits for its turn, and never connects.
+    pub(super) async fn send(&mut self, commands: Commands<'_>) -> QueryResult {
+        let shared = self.idle.clone();
+        let _turn = shared.await_turn().await;
+
+        let deadline = Deadline::after(Instant::now(), self.connector.timeout);
+        if !self.shares_connection {
+            return self.send_before(commands, deadline).await;
+        }
+
+        let result = self.send_over_open_connection(commands, deadline).await;
+        result.unwrap_or_else(|| {
+            let error = QueryError::Connect("the connection of the polls is closed".to_owned());
+            Err(error.with_cause(ErrorCause::ConnectionClosed).into())
+        })
     }
 
     /// Sends a request over the open connection or a new one.
@@ -233,8 +203,7 @@ impl NodeClient {
 
     /// Sends a request of a poll, whose result decides whether the node is up. If the replies are too long, the request is repeated without
     /// the optional commands that have long replies.
-    async fn send_for_poll(&mut self, commands: Commands<'_>) -> QueryResult {
-        let deadline = Deadline::after(Instant::now(), self.connector.timeout);
+    async fn send_for_poll(&mut self, commands: Commands<'_>, deadline: Deadline) -> QueryResult {
         let result = self.send_before(commands, deadline).await;
         if has_too_long_replies(&result) {
             return Box::pin(self.send_without_long_replies(commands, deadline)).await.or(result);

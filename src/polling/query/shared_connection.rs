@@ -8,6 +8,7 @@ use std::time::Duration;
 use super::connection::{Connection, PingState};
 use super::open_wait::{OpenWait, RoundTrip};
 use super::ping_timer::{PingTimer, SendTimes};
+use super::read_kind::ReadPauses;
 use crate::system_clock::{now, wall_time};
 use rce_cluster::model::node_snapshot::pings::{Scope, Wait};
 use rce_cluster::model::time::MonotonicTime;
@@ -16,11 +17,23 @@ use rce_cluster::model::time::MonotonicTime;
 const LONG_DELAY: Duration = Duration::from_millis(180);
 
 #[derive(Clone, Default)]
-pub(crate) struct SharedConnection(Arc<Mutex<IdleConnection>>);
+pub(crate) struct SharedConnection(Arc<SharedState>);
+
+#[derive(Default)]
+struct SharedState {
+    idle: Mutex<IdleConnection>,
+    turn: tokio::sync::Mutex<()>,
+}
 
 impl SharedConnection {
     pub(crate) fn lock(&self) -> MutexGuard<'_, IdleConnection> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.idle.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Waits until no other request uses the connection. Polls and the reads that share their connection take turns, in the order in which
+    /// they have asked.
+    pub(super) async fn await_turn(&self) -> tokio::sync::MutexGuard<'_, ()> {
+        self.0.turn.lock().await
     }
 }
 
@@ -37,6 +50,9 @@ pub(crate) struct IdleConnection {
     pub(crate) refuses_pings: bool,
     /// Whether the node was so near to `maxclients` at its last reply that it gets no further connections.
     pub(crate) is_short_of_places: bool,
+    /// The keys that the node, or its primary, has evicted in about the last minute.
+    pub(super) recent_evictions: u64,
+    pub(super) read_pauses: ReadPauses,
     /// The last request with a reply, and when that was read.
     pub(crate) last_round_trip: RoundTrip,
     replied_at: MonotonicTime,

@@ -7,8 +7,9 @@ use super::facts::NodeLoad;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::node_snapshot::command_counts::CallField;
+use rce_cluster::model::read_failure::ReadFailure;
 use rce_cluster::model::time::{MonotonicTime, WallClock};
-use rce_cluster::parse::slow_log::{SlowCommand, SlowLog, SlowLogFailure};
+use rce_cluster::parse::slow_log::{REQUESTED_ENTRIES, SlowCommand, SlowLog};
 
 /// Seconds between two readings of a full log that has a recent entry. New entries do not change the length of a full log.
 const ACTIVE_INTERVAL: f64 = 14.5;
@@ -18,8 +19,6 @@ const FULL_INTERVAL: f64 = 60.0;
 const QUIET_INTERVAL: f64 = 300.0;
 /// The default of `slowlog-max-len`.
 const DEFAULT_LENGTH: u64 = 128;
-/// The most entries that the exporter requests with SLOWLOG GET.
-const REQUESTED_ENTRIES: u64 = 32;
 /// The commands that empty the log. Valkey has both.
 const RESETS: [&str; 2] = ["slowlog|reset", "commandlog|reset"];
 
@@ -85,7 +84,7 @@ impl SlowLogTracker {
 
     /// Adds the result of SLOWLOG GET. A refused log stays awaited, because the permission can be granted later.
     pub(super) fn add_reading(&mut self, log: &SlowLog) {
-        self.is_awaited = matches!(log, Err(SlowLogFailure::Denied | SlowLogFailure::Unsupported));
+        self.is_awaited = log.as_ref().is_err_and(|failure| failure.is_refusal());
         let Ok(entries) = log else { return };
 
         if entries.windows(2).any(|pair| pair[0].id != pair[1].id.saturating_add(1)) {
@@ -186,7 +185,9 @@ impl SlowLogTracker {
         }
 
         let seconds = snapshot.queried_at.seconds_since(last.at);
-        if matches!(load.slow_log, Some(Err(SlowLogFailure::Failed))) && seconds >= FULL_INTERVAL {
+        if matches!(load.slow_log, Some(Err(ReadFailure::Failed | ReadFailure::NoRoom)))
+            && seconds >= FULL_INTERVAL
+        {
             return true;
         }
         length > 0 && seconds >= choose_interval(snapshot, length, clock, load)

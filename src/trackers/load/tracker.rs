@@ -32,8 +32,9 @@ use rce_cluster::model::cluster_view::{ClusterView, Member, are_all_silent};
 use rce_cluster::model::event_log::stall::{Stall, StallCause};
 use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::node_snapshot::pings::Scope;
+use rce_cluster::model::read_failure::ReadFailure;
 use rce_cluster::model::time::MonotonicTime;
-use rce_cluster::parse::slow_log::{SlowLog, SlowLogFailure};
+use rce_cluster::parse::slow_log::SlowLog;
 
 /// The window over which the load is measured. It is slightly less than 15 seconds, because polls start a little early or late.
 const WINDOW: Window = Window { seconds: 14.7, spacing: 3.0 };
@@ -156,7 +157,7 @@ impl LoadTracker {
     }
 
     pub(crate) fn add_slow_log(&mut self, node: NodeId, log: SlowLog) {
-        if log != Err(SlowLogFailure::Failed) {
+        if !matches!(log, Err(ReadFailure::Failed | ReadFailure::NoRoom)) {
             self.is_slow_log_refused = log.is_err();
         }
 

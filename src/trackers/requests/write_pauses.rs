@@ -22,8 +22,9 @@ use crate::counters::{Continuity, Readings, Span, Window};
 use facts::{Suspicion, WritePauses};
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
+use rce_cluster::model::read_failure::ReadFailure;
 use rce_cluster::model::time::MonotonicTime;
-use rce_cluster::parse::blocked_clients::{BlockedClients, ListFailure};
+use rce_cluster::parse::blocked_clients::BlockedClients;
 
 /// For how long the number of workers that CLIENT LIST has shown counts as usual, and so explains that many blocked clients.
 const USUAL_TIME: Duration = Duration::from_secs(600);
@@ -33,9 +34,6 @@ const LIST_INTERVAL: Duration = Duration::from_secs(30);
 
 /// A node with more clients than this is not listed just because its writes have stopped.
 const MANY_CLIENTS: u64 = 1000;
-
-/// Time until a refused list is tried again. The server logs every refusal.
-const RETRY_AFTER_REFUSAL: Duration = Duration::from_secs(3600);
 
 /// Limits in how many polls in a row a node gets CLIENT LIST. INFO can count more blocked clients than the list shows a moment later. If
 /// this many lists have shown no pause, the number from INFO is accepted as the number of workers.
@@ -100,7 +98,7 @@ struct Pause {
 struct OwnerState {
     readings: Readings<PauseReading>,
     /// The list of blocked clients that was read since the last poll.
-    new_list: Option<Result<BlockedClients, ListFailure>>,
+    new_list: Option<Result<BlockedClients, ReadFailure>>,
     /// The reading just before the last CLIENT LIST that showed no pause. Its `blocked` is lowered to the workers that this list showed.
     healthy_list: Option<PauseReading>,
     lists_in_a_row: u32,
@@ -111,7 +109,7 @@ struct OwnerState {
     ended_pauses: Option<u64>,
     /// Blocked clients in the last poll that showed new writes.
     blocked_while_writing: u64,
-    failure: Option<(ListFailure, MonotonicTime)>,
+    failure: Option<(ReadFailure, MonotonicTime)>,
     /// The last poll that showed a new handover or an atomic migration.
     planned_at: Option<MonotonicTime>,
     pause: Option<Pause>,
@@ -124,7 +122,7 @@ pub(crate) struct PauseTracker {
 
 impl PauseTracker {
     /// Stores the list that [`WritePauses::to_list`] asked for, until the next poll.
-    pub(crate) fn add_list(&mut self, id: NodeId, list: Result<BlockedClients, ListFailure>) {
+    pub(crate) fn add_list(&mut self, id: NodeId, list: Result<BlockedClients, ReadFailure>) {
         if let Some(state) = self.owners.get_mut(&id) {
             state.new_list = Some(list);
         }
@@ -289,11 +287,7 @@ impl OwnerState {
     }
 
     fn may_list(&self, now: MonotonicTime) -> bool {
-        let retry_at = self.failure.map(|(failure, at)| match failure {
-            ListFailure::Denied | ListFailure::Unsupported => at.plus(RETRY_AFTER_REFUSAL),
-            ListFailure::TooManyClients | ListFailure::Failed => at.plus(LIST_INTERVAL),
-        });
-        retry_at.is_none_or(|at| now >= at)
+        self.failure.is_none_or(|(_, at)| now >= at.plus(LIST_INTERVAL))
     }
 
     fn has_unexplained_clients(&self, now: PauseReading, has_stopped: bool) -> bool {

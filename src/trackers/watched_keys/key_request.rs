@@ -9,6 +9,9 @@ use rce_cluster::model::watched_keys::key_commands::{KeyCall, KeyCommand};
 /// The largest size of a request. Each read counts as 1, and so does each consumer group that the reads are expected to list.
 const MAX_SIZE: usize = 1000;
 
+/// The bytes that one unit of the size takes in the replies. A consumer group is the largest unit.
+const UNIT_BYTES: u64 = 200;
+
 #[derive(Clone, Debug)]
 pub(super) struct KeyRequest {
     pub(super) stage: ReadStage,
@@ -16,6 +19,7 @@ pub(super) struct KeyRequest {
     /// The keys, in the order of their reads.
     pub(super) parts: Vec<RequestPart>,
     size: usize,
+    max_size: usize,
     /// The commands in this request that test a permission. Each is sent for only one key.
     trials: Vec<KeyCommand>,
     /// The number of `ASKING` commands at the end of the request.
@@ -40,12 +44,19 @@ pub(super) enum Admission {
 }
 
 impl KeyRequest {
-    pub(super) fn new(stage: ReadStage, has_no_touch: bool, permissions: &NodePermissions) -> Self {
+    pub(super) fn new(
+        stage: ReadStage,
+        has_no_touch: bool,
+        permissions: &NodePermissions,
+        reply_bytes: u64,
+    ) -> Self {
         let mut calls = Vec::new();
         if has_no_touch && !permissions.is_refused(KeyCommand::NoTouch) {
             calls.push(KeyCall::without_key(KeyCommand::NoTouch));
         }
-        Self { stage, calls, parts: Vec::new(), size: 0, trials: Vec::new(), marks: 0 }
+
+        let max_size = (reply_bytes / UNIT_BYTES).min(MAX_SIZE as u64) as usize;
+        Self { stage, calls, parts: Vec::new(), size: 0, max_size, trials: Vec::new(), marks: 0 }
     }
 
     /// Adds the reads that are due for a key, if they fit.
@@ -78,7 +89,7 @@ impl KeyRequest {
             ReadStage::Groups if key.stream.failures > 0 => MAX_SIZE,
             ReadStage::Groups => reads.len() + key.stream.estimate_groups(),
         };
-        if self.size > 0 && self.size + size > MAX_SIZE {
+        if self.size > 0 && self.size + size > self.max_size {
             return Admission::Full;
         }
 

@@ -18,7 +18,7 @@ use rce_cluster::model::slots::compute_slot;
 use rce_cluster::model::time::WallTime;
 use rce_cluster::model::watched_keys::key_commands::{KeyCall, KeyCommand};
 use rce_cluster::model::watched_keys::{
-    KeyContents, KeyRefusal, OverdueJobs, ReadFailure, RefusalReason, StreamGroups, WatchedKey,
+    KeyContents, KeyFailure, KeyRefusal, OverdueJobs, RefusalReason, StreamGroups, WatchedKey,
 };
 
 /// The most requests for one key in one poll. A stream that is seen for the first time needs five, and each redirect one more.
@@ -61,7 +61,7 @@ pub(super) struct KeyTracker {
     /// The result of the last read, without the groups. It is reported until the replies of the current poll have arrived.
     contents: KeyContents,
     /// Why the last read has failed.
-    failure: Option<ReadFailure>,
+    failure: Option<KeyFailure>,
     /// The command that reads the length of the key, such as `LLEN`; `None` if the key was missing, or had a type without a length.
     length_command: Option<KeyCommand>,
     pub(super) stream: StreamTracker,
@@ -108,7 +108,7 @@ impl KeyTracker {
 
         let Some(target) = find_owner(view, self.slot, self.owner) else {
             self.contents = KeyContents::Unknown;
-            self.fail(ReadFailure::NoOwner);
+            self.fail(KeyFailure::NoOwner);
             return;
         };
 
@@ -190,7 +190,7 @@ impl KeyTracker {
                 Some(ReadStage::Length)
             }
             (Reply::Error { code, .. }, _) => {
-                self.fail(ReadFailure::ErrorReply(to_public_code(code)));
+                self.fail(KeyFailure::ErrorReply(to_public_code(code)));
                 return;
             }
             (_, ReadStage::Length) => self.add_length(first.text().unwrap_or_default(), replies, source),
@@ -199,7 +199,7 @@ impl KeyTracker {
 
         match next_stage {
             Some(stage) if self.requests < MAX_REQUESTS => self.due = Some(DueRead { stage, ..due }),
-            Some(_) => self.fail(ReadFailure::Late),
+            Some(_) => self.fail(KeyFailure::Late),
             None => self.due = None,
         }
     }
@@ -210,7 +210,7 @@ impl KeyTracker {
             Some(target) if self.requests < MAX_REQUESTS && !(target.needs_asking && lacks_asking) => {
                 self.due = Some(DueRead { stage, target });
             }
-            _ => self.fail(ReadFailure::Redirected),
+            _ => self.fail(KeyFailure::Redirected),
         }
     }
 
@@ -312,7 +312,7 @@ impl KeyTracker {
         self.stream.forget_values();
     }
 
-    pub(super) fn fail(&mut self, failure: ReadFailure) {
+    pub(super) fn fail(&mut self, failure: KeyFailure) {
         self.failure = Some(failure);
         self.skip_read();
     }
@@ -341,7 +341,7 @@ impl KeyTracker {
                     | KeyContents::Stream { groups: StreamGroups::Unknown, .. }
             );
         let is_explained = refusals.iter().any(|refusal| self.is_missing_without(refusal.command));
-        self.failure = (is_unread && !is_explained).then_some(self.failure.unwrap_or(ReadFailure::Late));
+        self.failure = (is_unread && !is_explained).then_some(self.failure.unwrap_or(KeyFailure::Late));
         WatchedKey {
             name: Arc::clone(&self.name),
             contents,

@@ -17,7 +17,7 @@ use rce_cluster::model::reply::Reply;
 use rce_cluster::model::server_version::Feature;
 use rce_cluster::model::time::{MonotonicTime, WallTime};
 use rce_cluster::model::watched_keys::key_commands::KeyCall;
-use rce_cluster::model::watched_keys::{MAX_CLUSTER_GROUPS, ReadFailure, WatchedKey};
+use rce_cluster::model::watched_keys::{KeyFailure, MAX_CLUSTER_GROUPS, WatchedKey};
 
 /// What the polls before a reload have seen of the watched keys, by their names.
 #[derive(Clone, Debug, Default)]
@@ -93,10 +93,10 @@ impl ReadPlan {
 
     fn give_up_reads(&mut self, now: MonotonicTime) {
         while let Some((node, request)) = self.running.pop_first() {
-            self.fail_request(node, &request, ReadFailure::Late, now);
+            self.fail_request(node, &request, KeyFailure::Late, now);
         }
         for index in std::mem::take(&mut self.queues).into_values().flatten() {
-            self.keys[index].fail(ReadFailure::Late);
+            self.keys[index].fail(KeyFailure::Late);
         }
     }
 
@@ -129,8 +129,14 @@ impl ReadPlan {
         self.running.keys().any(|node| !self.unreliable_nodes.contains(node))
     }
 
-    /// The next request to an idle node; `None` if it has nothing left to read.
-    pub fn take_request(&mut self, node: &Member, server_time: WallTime) -> Option<Vec<KeyCall>> {
+    /// The next request to an idle node; `None` if it has nothing left to read. It takes no further key once its replies are expected to
+    /// reach `reply_bytes`.
+    pub fn take_request(
+        &mut self,
+        node: &Member,
+        server_time: WallTime,
+        reply_bytes: u64,
+    ) -> Option<Vec<KeyCall>> {
         let mut queue = self.queues.remove(&node.id)?;
         queue.sort_by_key(|index| {
             let key = &self.keys[*index];
@@ -138,7 +144,7 @@ impl ReadPlan {
         });
 
         while !queue.is_empty() {
-            let mut request = self.fill_request(node, &mut queue, server_time)?;
+            let mut request = self.fill_request(node, &mut queue, server_time, reply_bytes)?;
             if request.parts.is_empty() {
                 continue;
             }
@@ -159,11 +165,16 @@ impl ReadPlan {
         node: &Member,
         queue: &mut Vec<usize>,
         server_time: WallTime,
+        reply_bytes: u64,
     ) -> Option<KeyRequest> {
         let stage = self.keys[*queue.first()?].due?.stage;
         let permissions = self.permissions.entry(node.id).or_default();
-        let mut request =
-            KeyRequest::new(stage, node.has_feature(Feature::SafeNoTouch) == Some(true), permissions);
+        let mut request = KeyRequest::new(
+            stage,
+            node.has_feature(Feature::SafeNoTouch) == Some(true),
+            permissions,
+            reply_bytes,
+        );
 
         let mut waiting = std::mem::take(queue).into_iter();
         for index in waiting.by_ref() {
@@ -256,7 +267,7 @@ impl ReadPlan {
         let has_too_many_groups =
             request.stage == ReadStage::Groups && matches!(error, QueryError::TooLarge { .. });
         if !has_too_many_groups {
-            self.fail_request(node, &request, ReadFailure::Query(error.kind()), now);
+            self.fail_request(node, &request, KeyFailure::Query(error.kind()), now);
             return;
         }
 
@@ -267,7 +278,7 @@ impl ReadPlan {
     }
 
     /// Marks all keys of a failed request as failed for this poll, and also the keys that still wait for that node.
-    fn fail_request(&mut self, node: NodeId, request: &KeyRequest, failure: ReadFailure, now: MonotonicTime) {
+    fn fail_request(&mut self, node: NodeId, request: &KeyRequest, failure: KeyFailure, now: MonotonicTime) {
         self.failed_nodes.insert(node);
         for part in &request.parts {
             let key = &mut self.keys[part.index];

@@ -3,7 +3,7 @@
 use rce_cluster::model::errors::QueryError;
 use rce_cluster::model::time::WallTime;
 use rce_cluster::model::watched_keys::key_commands::KeyCommand;
-use rce_cluster::model::watched_keys::{ReadFailure, StreamGroups, WatchedKey};
+use rce_cluster::model::watched_keys::{KeyFailure, StreamGroups, WatchedKey};
 use rce_trackers::watched_keys::OwnReadCounter;
 
 use super::simulated_keys::{Key, LENGTH, SimulatedKeys, lists_groups_of};
@@ -57,7 +57,7 @@ fn stream_whose_list_times_out_is_singled_out() {
     let keys = cluster.poll();
 
     assert_eq!(Vec::from_iter(keys.iter().map(has_groups)), [true, true, false, true, true]);
-    assert_eq!(keys[2].failure, Some(ReadFailure::Query("timeout")));
+    assert_eq!(keys[2].failure, Some(KeyFailure::Query("timeout")));
 }
 
 #[test]
@@ -118,7 +118,7 @@ fn values_of_the_previous_poll_stand_in_for_one_poll_only() {
     assert_eq!(second.len(), 3);
     for key in &second {
         assert_eq!(key.length(), None);
-        assert_eq!(key.failure, Some(ReadFailure::Late));
+        assert_eq!(key.failure, Some(KeyFailure::Late));
     }
 }
 
@@ -128,7 +128,10 @@ fn poll_does_not_wait_for_a_node_whose_reads_have_failed() {
     let expects_replies = |cluster: &mut SimulatedKeys| {
         cluster.start_poll(false);
         let node = cluster.plan.list_idle_nodes()[0];
-        cluster.plan.take_request(cluster.view.member(node).unwrap(), WallTime::from_seconds(0.0)).unwrap();
+        cluster
+            .plan
+            .take_request(cluster.view.member(node).unwrap(), WallTime::from_seconds(0.0), u64::MAX)
+            .unwrap();
         let is_expected = cluster.plan.expects_replies();
         cluster.plan.add_failure(node, &TIMEOUT, cluster.view.polled_at, &mut OwnReadCounter::default());
         is_expected

@@ -93,7 +93,8 @@ impl SimulatedKeys {
     pub(super) fn finish_poll(&mut self) -> Vec<WatchedKey> {
         let server_time = WallTime::from_seconds(self.time as f64);
         while let Some(node) = self.plan.list_idle_nodes().pop() {
-            let Some(calls) = self.plan.take_request(self.view.member(node).unwrap(), server_time) else {
+            let Some(calls) = self.plan.take_request(self.view.member(node).unwrap(), server_time, u64::MAX)
+            else {
                 continue;
             };
             self.requests.push(calls.clone());

@@ -177,17 +177,6 @@ async fn does_not_repeat_denied_commands_on_the_same_connection() {
 }
 
 #[tokio::test]
-async fn key_count_error_names_every_denied_command() {
-    let node = FakeNode::healthy().fault(Fault::NoPerm(&["DBSIZE", "CLUSTER COUNTKEYS"])).spawn().await;
-    let mut client = TestClient::new(node.target());
-
-    let uncounted = client.node.count_keys(&[0, 1]).await.unwrap_err();
-    assert_eq!(uncounted.error.kind(), "denied");
-    let refused: Vec<CommandId> = uncounted.refusals.iter().map(|answer| answer.command).collect();
-    assert_eq!(refused, [CommandId::DbSize, CommandId::CountKeysInSlot]);
-}
-
-#[tokio::test]
 async fn denied_required_command_does_not_fail_the_query() {
     let node = FakeNode::healthy().fault(Fault::NoPerm(&["CLUSTER"])).spawn().await;
     let mut client = TestClient::new(node.target());

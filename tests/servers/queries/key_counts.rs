@@ -181,7 +181,7 @@ fn count_continues_after_a_reload() {
 fn refused_count_is_not_repeated() {
     let mut served = serve_empty_cluster();
     for name in &served.names() {
-        served.node(name).set_fault(Fault::NoPerm(&[COUNT]));
+        served.node(name).set_fault(Fault::NoPerm(&["DBSIZE", COUNT]));
     }
     let often = Poll { sweep_interval: Duration::ZERO, ..FREQUENT_POLLS };
 
@@ -200,12 +200,10 @@ fn refused_count_is_not_repeated() {
         let m1 = served.label("m1");
         let member = result.view.members.iter().find(|member| *member.label == *m1).unwrap();
         let snapshot = member.snapshot.as_ref().unwrap();
-        let refused = snapshot
-            .executed_commands
-            .iter()
-            .find(|fared| fared.command == "cluster_countkeysinslot")
-            .unwrap();
-        assert_eq!(refused.succeeded, Some(false));
+        for command in ["dbsize", "cluster_countkeysinslot"] {
+            let refused = snapshot.executed_commands.iter().find(|fared| fared.command == command).unwrap();
+            assert_eq!(refused.succeeded, Some(false), "{command}");
+        }
 
         // The keys of an open slot are not counted either.
         served.change(|cluster| cluster.open_slot(7, "m1", "m2"));

@@ -4,7 +4,8 @@ use super::load_causes::find_load;
 use crate::checks::prelude::*;
 use rce_cluster::model::command_kinds::format_command;
 use rce_cluster::model::formats::format_short_time;
-use rce_cluster::parse::slow_log::{SlowCommand, SlowLogFailure};
+use rce_cluster::model::read_failure::ReadFailure;
+use rce_cluster::parse::slow_log::SlowCommand;
 use rce_trackers::load::Activity;
 
 /// Number of commands in the evidence, and of clients that send slow ones.
@@ -47,11 +48,11 @@ pub(in crate::checks) fn with_slow_clients(
 ) -> Finding {
     let entries = match find_load(context, node).and_then(|load| load.slow_log.as_ref()) {
         Some(Ok(entries)) => entries,
-        Some(Err(SlowLogFailure::Denied)) => {
+        Some(Err(ReadFailure::Denied)) => {
             return finding
                 .with_evidence("clients_not_listed", "the exporter's user lacks the optional +slowlog|get");
         }
-        Some(Err(SlowLogFailure::Unsupported | SlowLogFailure::Failed)) | None => return finding,
+        Some(Err(_)) | None => return finding,
     };
 
     let now = node.snapshot.server_time(context.view.wall_clock);

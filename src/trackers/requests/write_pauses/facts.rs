@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::Member;
-use rce_cluster::parse::blocked_clients::ListFailure;
+use rce_cluster::model::read_failure::ReadFailure;
 
 /// What is known about pauses in one poll, by owner of slots. Those of handovers, shutdowns and atomic migrations are left out.
 #[derive(Clone, Debug, Default)]
@@ -35,5 +35,5 @@ pub struct Suspicion {
     /// Number of clients that are blocked without a timeout.
     pub clients: u64,
     /// Why the clients cannot be listed; `None` if the next poll has the list.
-    pub failure: Option<ListFailure>,
+    pub failure: Option<ReadFailure>,
 }

@@ -2,9 +2,9 @@
 
 use rce_cluster::model::event_log::Event;
 use rce_cluster::model::info::Info;
+use rce_cluster::model::read_failure::ReadFailure;
 use rce_cluster::model::reply::Reply;
 use rce_cluster::parse::parse_slow_log;
-use rce_cluster::parse::slow_log::SlowLogFailure;
 
 use super::workload::Work::{self, Calls, Counter, Cpu, Queued, Waits};
 use super::workload::with;
@@ -162,7 +162,7 @@ fn slow_log_names_the_client_only_in_the_evidence() {
     assert!(!format!("{:?}{:?}", checked.0.alerts, checked.0.history.event_log).contains("daily-job"));
     assert_eq!(count_events(&checked), 1, "the entry is the known stall");
 
-    workload.timeline.analyzer.history.add_slow_log(workload.cluster.id("m1"), Err(SlowLogFailure::Denied));
+    workload.timeline.analyzer.history.add_slow_log(workload.cluster.id("m1"), Err(ReadFailure::Denied));
     let denied = workload.poll(&USUAL, 1);
     assert!(evidence(denied.finding("node_stalled"), "clients_not_listed").contains("+slowlog|get"));
 }

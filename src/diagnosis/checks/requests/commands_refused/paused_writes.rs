@@ -54,7 +54,7 @@ pub(in crate::checks) fn note_possible_pauses(context: &Context<'_>) -> Option<N
     let others = if suspects.len() > 1 { format!(" and {} more", suspects.len() - 1) } else { String::new() };
     let summary = format!(
         "writes may be paused on {first}{others}: nothing is written there, and clients are blocked. They may also be idle workers; {}",
-        failure.describe()
+        failure.describe_for_client_list()
     );
 
     let content = Finding::new(Subject::nodes(suspects.iter().map(|(node, ..)| node)), summary)
