@@ -7,12 +7,15 @@ use std::time::Duration;
 use tokio::io::AsyncReadExt;
 use tokio::net::unix::pipe::Receiver;
 
-/// A timer of the kernel, which is read like a pipe; `None` on other systems than Linux, and at the limit of open files.
+use crate::query::is_spare_descriptor;
+
+/// A timer of the kernel, which is read like a pipe; `None` on other systems than Linux, and if the process may open only few more files.
 pub(super) struct Alarm(Option<Receiver>);
 
 impl Alarm {
     pub(super) fn new() -> Self {
-        Self(kernel::create_timer().and_then(|timer| Receiver::from_owned_fd_unchecked(timer).ok()))
+        let timer = kernel::create_timer().filter(is_spare_descriptor);
+        Self(timer.and_then(|timer| Receiver::from_owned_fd_unchecked(timer).ok()))
     }
 
     /// Pauses for a time that is not zero. The runtime has asked the kernel for replies at the end of it.

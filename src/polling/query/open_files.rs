@@ -15,6 +15,15 @@ use rce_cluster::model::errors::{ClassifiedError, ErrorCause, QueryError};
 /// Descriptors that are reserved, unless that is more than a quarter of the limit.
 const RESERVED: u64 = 32;
 
+/// Descriptors that the exporter can do without take at most one part in this many of the limit.
+const OPTIONAL_PARTS: u64 = 8;
+
+/// Whether a descriptor that only saves work, such as a timer, may stay open. Near the limit, connections to nodes need the descriptors.
+pub(crate) fn is_spare_descriptor(descriptor: &impl AsRawFd) -> bool {
+    let number = u64::from(descriptor.as_raw_fd().unsigned_abs());
+    getrlimit(Resource::Nofile).current.is_none_or(|limit| number < limit / OPTIONAL_PARTS)
+}
+
 /// Creates a socket for a connection to this address. Fails like a process at its limit if only reserved descriptors are left.
 pub(super) fn create_tcp_socket(address: &SocketAddr) -> io::Result<TcpSocket> {
     refuse_reserved(if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?)

@@ -20,11 +20,11 @@ fn boot() -> Cluster {
     cluster
 }
 
-/// One cluster of six nodes under twelve names: some get all their connections, one a part, and the others none.
-fn write_config(cluster: &Cluster) -> tempfile::NamedTempFile {
+/// One cluster under many names: some get all their connections, one a part, and the others none.
+fn write_config(cluster: &Cluster, names: usize) -> tempfile::NamedTempFile {
     let checks = "checks: {clusters_merged: {enabled: false}}";
     let entries =
-        (0..12).map(|n| format!("  - {{name: c{n}, seeds: ['{}'], {checks}}}\n", cluster.primary(0)));
+        (0..names).map(|n| format!("  - {{name: c{n}, seeds: ['{}'], {checks}}}\n", cluster.primary(0)));
     let file = tempfile::NamedTempFile::with_suffix(".yaml").unwrap();
     let config = format!("web: {{header_timeout: 10m}}\nclusters:\n{}", entries.collect::<String>());
     std::fs::write(&file, config).unwrap();
@@ -51,7 +51,7 @@ fn running_exporter_reports_its_limit_and_serves_new_clients() {
     }
 
     let cluster = boot();
-    let config = write_config(&cluster);
+    let config = write_config(&cluster, 12);
     // One process polls 72 nodes. On a busy machine, the usual timeout of the tests would make some of them count as down.
     let flags = [
         "--config.file",
@@ -77,6 +77,30 @@ fn running_exporter_reports_its_limit_and_serves_new_clients() {
     let idle: Vec<_> = (0..30).map(|_| TcpStream::connect(&exporter.address).unwrap()).collect();
     assert_eq!(exporter.get("/metrics", "").map(|response| response.code), Some(200));
     drop(idle);
+}
+
+#[test]
+fn exporter_with_more_clusters_than_files_serves_its_metrics() {
+    if !available(&server()) {
+        return;
+    }
+
+    let cluster = Cluster::of(1, 0).boot();
+    let config = write_config(&cluster, 70);
+    let flags = [
+        "--config.file",
+        config.path().to_str().unwrap(),
+        "--poll.interval",
+        "4s",
+        "--poll.timeout",
+        "3900ms",
+    ];
+
+    let exporter = Exporter::with_flags_through(&LIMITED, &flags);
+
+    exporter.until("some clusters are reached", |samples| {
+        samples.all("rediscluster_node_up", &[]).filter(|(_, up)| *up == 1.0).count() >= 10
+    });
 }
 
 #[test]
