@@ -114,8 +114,9 @@ impl ClientGroupTracker {
     }
 
     /// Replaces the last list of a node, and adds the commands since that list to the groups. All commands of a new connection count.
+    /// A list that follows one without ids counts as a first one, because it cannot show which connections are new.
     fn apply_list(&mut self, node: NodeId, list: ConnectionsByName) {
-        let earlier = self.nodes.remove(&node);
+        let earlier = self.nodes.remove(&node).filter(ListedClients::has_ids);
         let mut listed = ListedClients::default();
 
         for (name, connections) in list {
@@ -150,6 +151,11 @@ impl ClientGroupTracker {
 }
 
 impl ListedClients {
+    /// Whether the list has the ids of its connections. The stand-in for a node that was not listed has only their number.
+    fn has_ids(&self) -> bool {
+        self.connections.is_empty() || !self.commands.is_empty()
+    }
+
     /// The commands of a connection; 0 if it was not listed.
     fn find_commands(&self, id: u64) -> u64 {
         let position = self.commands.binary_search_by_key(&id, |(id, _)| *id);

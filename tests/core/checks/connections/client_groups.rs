@@ -78,3 +78,15 @@ fn commands_count_by_connection_and_stay_when_it_ends() {
     assert_eq!(count(&[(1, 9010), (3, 5)]), 15.0);
     assert_eq!(count(&[]), 15.0);
 }
+
+#[test]
+fn commands_do_not_count_again_after_a_list_without_ids() {
+    let mut timeline = Timeline::new();
+    let pool = |commands| [format_row(1, "shop", "pool", commands)];
+    let count = |samples: Samples| samples.value(COMMANDS, &[("user", "shop")]);
+    list(&mut timeline, pool(9000));
+    list(&mut timeline, ["name=other flags=N user=other\n".to_owned()]);
+
+    assert_eq!(count(list(&mut timeline, pool(9000))), 0.0);
+    assert_eq!(count(list(&mut timeline, pool(9007))), 7.0);
+}
