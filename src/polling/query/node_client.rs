@@ -185,10 +185,13 @@ impl NodeClient {
             return self.send_before(commands, deadline).await;
         }
 
+        // Only a connection that was open until this request shows that the server has closed it because of the request.
+        let was_open = shared.lock().probe_connection();
+        let cause = if was_open { ErrorCause::ConnectionClosed } else { ErrorCause::Other };
         let result = self.send_over_open_connection(commands, deadline).await;
         result.unwrap_or_else(|| {
             let error = QueryError::Connect("the connection of the polls is closed".to_owned());
-            Err(error.with_cause(ErrorCause::ConnectionClosed).into())
+            Err(error.with_cause(cause).into())
         })
     }
 
