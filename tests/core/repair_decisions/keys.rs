@@ -154,6 +154,24 @@ fn lowest_limit_for_clients_decides_on_batches_and_keys() {
 }
 
 #[test]
+fn replies_to_the_daemon_get_half_of_the_room_and_what_a_cache_evicts_anyway() {
+    let limit = |used: u64, policy: &str, client_memory, recent_evictions| {
+        let info = format!(
+            "used_memory:{used}\r\nmaxmemory:1000000000\r\nmaxmemory_policy:{policy}\r\nevicted_keys:7\r\ndb0:keys=1000000,expires=0\r\n"
+        );
+        ReplyRoom::new(&Info::parse(&info), client_memory, None).limit_replies(recent_evictions)
+    };
+    let full = 1_000_000_000;
+
+    assert_eq!(limit(full - 2_000_000, "allkeys-lru", None, 0), 1_000_000);
+    assert_eq!(limit(0, "allkeys-lru", Some("200000"), 0), 100_000);
+    assert_eq!(limit(full, "allkeys-lru", None, 0), 128 << 10);
+    assert_eq!(limit(full, "allkeys-lru", None, 3000), 3_000_000);
+    assert_eq!(limit(full, "allkeys-lru", None, 500_000), full / 100);
+    assert_eq!(limit(full, "volatile-lru", None, 500_000), 32 << 10, "no key has a TTL");
+}
+
+#[test]
 fn managed_service_gets_the_way_of_its_provider() {
     let service = Service::find("elasticache").unwrap();
     let facts = ServiceFacts::from_service(service);

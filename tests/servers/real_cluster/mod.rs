@@ -13,6 +13,7 @@ mod credential_rotation;
 mod denied_settings;
 mod failing_requests;
 mod first_steps;
+mod hard_nodes;
 mod harness;
 mod interrupted_reshard;
 mod key_prefixes;

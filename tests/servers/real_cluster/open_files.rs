@@ -86,20 +86,17 @@ fn exporter_with_more_clusters_than_files_serves_its_metrics() {
     }
 
     let cluster = Cluster::of(1, 0).boot();
-    let config = write_config(&cluster, 70);
-    let flags = [
-        "--config.file",
-        config.path().to_str().unwrap(),
-        "--poll.interval",
-        "4s",
-        "--poll.timeout",
-        "3900ms",
-    ];
+    let config = write_config(&cluster, 60);
+    let flags =
+        ["--config.file", config.path().to_str().unwrap(), "--poll.interval", "2m", "--poll.timeout", "1m"];
 
     let exporter = Exporter::with_flags_through(&LIMITED, &flags);
 
-    exporter.until("some clusters are reached", |samples| {
-        samples.all("rediscluster_node_up", &[]).filter(|(_, up)| *up == 1.0).count() >= 10
+    await_that("the metrics show that some nodes are reached", || {
+        let body = exporter.get("/metrics", "").map(|response| response.body).unwrap_or_default();
+        let reached =
+            body.lines().filter(|line| line.starts_with("rediscluster_node_up{") && line.ends_with(" 1"));
+        reached.count() >= 10 && exporter.log().contains("event=out_of_files")
     });
 }
 

@@ -105,7 +105,9 @@ fn log_is_read_on_the_connection_of_the_polls_where_connections_are_limited() {
         return;
     }
 
-    for (maxclients, keys) in [(10_000, "connection_probes: false, stall_pings: false"), (20, "")] {
+    // Near `maxclients`, the key counts open no connections either.
+    let without_probes = "connection_probes: false, stall_pings: false";
+    for (maxclients, keys, connections) in [(10_000, without_probes, 6), (20, "", 3)] {
         let shape = Cluster::of(3, 0).conf("slowlog-log-slower-than -1").node_timeout_ms(60_000);
         let cluster = shape.conf(&format!("maxclients {maxclients}")).boot();
         let node = cluster.primary(0);
@@ -114,7 +116,7 @@ fn log_is_read_on_the_connection_of_the_polls_where_connections_are_limited() {
         let exporter =
             Exporter::with_file_and(&config, &["--poll.interval", "3s", "--poll.timeout", "2900ms"]);
         let connects = "rediscluster_exporter_connects_total";
-        let before = exporter.settled(6).sum(connects, &[]);
+        let before = exporter.settled(connections).sum(connects, &[]);
 
         log(node, 3);
         let after =
