@@ -22,6 +22,8 @@ struct Contents {
     /// The offset of each flush command. For a flush within a transaction, it is the offset of `MULTI`.
     flushes: Vec<u64>,
     has_mark: bool,
+    /// The offset of the last command that the reader has begun.
+    last_start: u64,
     size: u64,
 }
 
@@ -33,9 +35,7 @@ pub(super) async fn run(terminal: Terminal, arguments: &CutAof) -> Result<()> {
     let mut flushes = Vec::new();
     let mut sizes = Vec::new();
     for (index, path) in paths.iter().enumerate() {
-        let contents = read_contents(path, terminal).await;
-        let contents =
-            contents.map_err(|error| RepairError::Invalid(format!("{} {error}.", path.display())))?;
+        let contents = read_contents(path, index + 1 == paths.len(), terminal).await?;
         if contents.has_mark {
             terminal.print(&format!("{name} was cut already. To cut at another place, make a new copy."));
             return Ok(());
@@ -122,18 +122,45 @@ fn is_rdb(path: &Path) -> io::Result<bool> {
     Ok(start == b"REDIS" || start == b"VALKE")
 }
 
-async fn read_contents(path: &Path, terminal: Terminal) -> std::result::Result<Contents, ReadError> {
-    if is_rdb(path)? {
-        return Err(io::Error::other(
+/// Reads a file of commands. Only the last file of an AOF may end within a command.
+async fn read_contents(path: &Path, is_last: bool, terminal: Terminal) -> Result<Contents> {
+    let name = path.display();
+    let reject = |error: io::Error| RepairError::Invalid(format!("{name} cannot be read: {error}."));
+    if is_rdb(path).map_err(reject)? {
+        return Err(reject(io::Error::other(
             "it is in the RDB format. Give the directory of the AOF, or its last .incr.aof file",
-        )
-        .into());
+        )));
     }
 
-    let size = path.metadata()?.len();
-    let mut input = RespReader::new(File::open(path)?);
+    let mut input = File::open(path).and_then(RespReader::new).map_err(reject)?;
+    let mut contents = Contents { size: input.size().unwrap_or(0), ..Contents::default() };
+    let Err(error) = read_commands(&mut input, &mut contents, path, terminal).await else {
+        return Ok(contents);
+    };
+
+    let problem = format!("{name} {error}, after {} bytes.", input.offset);
+    if !is_last || !matches!(error, ReadError::CutOff | ReadError::BeyondEnd(_)) {
+        return Err(RepairError::Invalid(problem));
+    }
+
+    // The copy of a file that a server writes can end within a command. A damaged length looks the same, but hides the later commands.
+    if has_flush_after(path, contents.last_start).await.map_err(reject)? {
+        return Err(RepairError::Invalid(format!(
+            "{problem} A flush follows, so the flushes cannot be counted. Make a new copy."
+        )));
+    }
+    terminal.print(&format!("{problem} No flush follows."));
+    Ok(contents)
+}
+
+/// Adds the commands of the file at `path` to `contents`, up to the first one that cannot be read.
+async fn read_commands(
+    input: &mut RespReader,
+    contents: &mut Contents,
+    path: &Path,
+    terminal: Terminal,
+) -> std::result::Result<(), ReadError> {
     let mut progress = Progress::new(terminal);
-    let mut contents = Contents::default();
     let mut transaction = None;
     loop {
         while let Some(line) = input.read_annotation().await? {
@@ -141,19 +168,36 @@ async fn read_contents(path: &Path, terminal: Terminal) -> std::result::Result<C
         }
 
         let start = input.offset;
-        let words = match input.read_command().await {
-            Ok(Some(words)) => words,
-            // The copy of a file that a server writes can end within a command.
-            Ok(None) | Err(ReadError::CutOff) => return Ok(Contents { size: input.offset, ..contents }),
-            Err(error) => return Err(error),
-        };
-        match &*words.first().map(|name| name.to_ascii_uppercase()).unwrap_or_default() {
-            b"MULTI" => transaction = Some(start),
-            b"EXEC" => transaction = None,
-            b"FLUSHALL" | b"FLUSHDB" => contents.flushes.push(transaction.unwrap_or(start)),
-            _ => {}
+        contents.last_start = start;
+        let Some(name) = input.read_command_name().await? else { return Ok(()) };
+        if name.eq_ignore_ascii_case(b"MULTI") {
+            transaction = Some(start);
+        } else if name.eq_ignore_ascii_case(b"EXEC") {
+            transaction = None;
+        } else if is_flush(&name) {
+            contents.flushes.push(transaction.unwrap_or(start));
         }
-        progress.advance(start, size, || format!("Reading {}", path.display()));
+        progress.advance(start, contents.size, || format!("Reading {}", path.display()));
+    }
+}
+
+fn is_flush(name: &[u8]) -> bool {
+    name.eq_ignore_ascii_case(b"FLUSHALL") || name.eq_ignore_ascii_case(b"FLUSHDB")
+}
+
+/// Whether a line after `offset` is the name of a flush command. The search relies on no count and no length.
+async fn has_flush_after(path: &Path, offset: u64) -> io::Result<bool> {
+    let mut file = File::open(path)?;
+    file.seek(SeekFrom::Start(offset))?;
+    let mut input = RespReader::new(file)?;
+    loop {
+        let line = input.read_line().await?;
+        if line.is_empty() {
+            return Ok(false);
+        }
+        if is_flush(line.trim_ascii_end()) {
+            return Ok(true);
+        }
     }
 }
 

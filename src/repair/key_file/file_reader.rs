@@ -61,8 +61,6 @@ pub(crate) struct KeyReader {
     database: u32,
     /// The memory of the next keys, from the last list.
     memory: VecDeque<u64>,
-    /// The size of the file; 0 for a pipe.
-    bytes: u64,
 }
 
 impl KeyReader {
@@ -75,15 +73,10 @@ impl KeyReader {
 
     /// Reads the first command, which has the version and the origin.
     pub(crate) async fn from_file(file: File, name: String) -> Result<Self> {
-        let bytes = file.metadata().map_or(0, |metadata| metadata.len());
-        let mut this = Self {
-            input: RespReader::new(file),
-            name,
-            contents: Contents::default(),
-            database: 0,
-            memory: VecDeque::new(),
-            bytes,
-        };
+        let input = RespReader::new(file)
+            .map_err(|error| RepairError::Invalid(format!("Cannot read {name}: {error}")))?;
+        let mut this =
+            Self { input, name, contents: Contents::default(), database: 0, memory: VecDeque::new() };
         let first = match this.input.read_command().await {
             Ok(None) => return Err(this.reject(&ReadError::CutOff)),
             Ok(Some(words)) => words,
@@ -122,7 +115,7 @@ impl KeyReader {
 
     /// Shows which part of the file was read.
     pub(crate) fn report(&self, progress: &mut Progress, describe: impl FnOnce() -> String) {
-        progress.advance(self.input.offset, self.bytes, describe);
+        progress.advance(self.input.offset, self.input.size().unwrap_or(0), describe);
     }
 
     async fn fill_batch(&mut self) -> std::result::Result<Batch, ReadError> {

@@ -61,3 +61,24 @@ fn cuts_a_whole_transaction_and_only_once() {
     fs::write(operator.path("other"), "no commands").unwrap();
     operator.run("cut-aof other --flushes 1 --yes").expect(4, "other is damaged");
 }
+
+#[test]
+fn damaged_length_or_count_hides_no_later_flush() {
+    let flush = "*1\r\n$8\r\nFLUSHALL\r\n";
+    let operator = Operator::new();
+
+    for (rest, text) in [
+        (format!("*2\r\n$3\r\nDEL\r\n$900\r\na\r\n{flush}"), "has the damaged length 900, after 37 bytes"),
+        (format!("*9\r\n$3\r\nDEL\r\n$1\r\na\r\n{flush}"), "is damaged, after 38 bytes"),
+        (format!("*2\r\n$3\r\nDEL\r\n$4\r\na\r\n{flush}"), "is damaged, after 35 bytes"),
+        ("*1\r\n$70\r\nflushdb\r\n".to_owned(), "A flush follows"),
+        ("*7\r\n$7\r\nflushdb\r\n".to_owned(), "A flush follows"),
+    ] {
+        let damaged = format!("{flush}{rest}");
+        fs::write(operator.path("copy.aof"), &damaged).unwrap();
+
+        operator.run("cut-aof copy.aof --flushes 1 --yes").expect(4, text);
+
+        assert_eq!(fs::read_to_string(operator.path("copy.aof")).unwrap(), damaged);
+    }
+}

@@ -134,6 +134,28 @@ fn damaged_file_changes_nothing_that_is_not_reported() {
 }
 
 #[test]
+fn damaged_length_is_reported_with_its_place_before_its_value_is_read() {
+    skip_without_server!();
+    let cluster = boot(Cluster::of(1, 0));
+    let node = cluster.primary(0);
+    let operator = Operator::new();
+    let head = "*2\r\n$6\r\nEXISTS\r\n$29\r\nredis-cluster-exporter keys 2\r\n";
+
+    for (damage, text) in [
+        ("*5\r\n$900000000\r\n", "has the damaged length 900000000"),
+        ("*5\r\n$3000000\r\n", "is damaged"),
+        ("*900000000\r\n$1\r\na\r\n", "is damaged"),
+    ] {
+        let start = format!("{head}{damage}");
+        fs::write(operator.path("bad"), start.clone() + &"*1\r\n$1\r\na\r\n".repeat(400_000)).unwrap();
+        let wanted = format!("{text}, after {} bytes", start.len());
+
+        operator.run(&format!("restore bad {node} --yes")).expect(4, &wanted);
+        operator.run_with_input(&format!("restore - {node} --yes"), "bad").expect(4, &wanted);
+    }
+}
+
+#[test]
 fn released_file_is_restored() {
     skip_without_server!();
     let cluster = boot(Cluster::of(3, 0));
