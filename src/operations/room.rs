@@ -4,6 +4,7 @@
 use std::fmt::Display;
 
 use super::server_state::count_keys;
+use rce_cluster::model::eviction::Eviction;
 use rce_cluster::model::formats::{format_bytes, format_keys};
 use rce_cluster::model::info::Info;
 use rce_cluster::shard::MemoryUse;
@@ -98,13 +99,25 @@ pub fn describe_overflow(node: impl Display, memory: MemoryUse, needed: u64, inf
         return format!("{full} It would refuse the writes of clients, so raise its maxmemory.");
     }
 
+    if !keeps_evicting(memory) {
+        return format!(
+            "{full} It would evict keys with a TTL, and refuse the writes of clients when none is left, so raise its maxmemory."
+        );
+    }
+
     format!("{full} It will evict other keys, of which it has {}.", format_keys(count_keys(info)))
 }
 
 /// Whether a server is a full cache, which evicts keys for the writes of any client.
 pub fn evicts_anyway(info: &Info) -> bool {
-    let is_full_cache = |memory: MemoryUse| memory.is_full() && !memory.refuses_when_full();
+    let is_full_cache = |memory: MemoryUse| memory.is_full() && keeps_evicting(memory);
     has_evicted(info) && MemoryUse::from_info(info).is_some_and(is_full_cache)
+}
+
+/// Whether a server can make room for any number of new keys. With a `volatile-*` policy, keys without a TTL displace all others, and the
+/// server then refuses writes.
+pub(super) fn keeps_evicting(memory: MemoryUse) -> bool {
+    memory.eviction == Eviction::AllKeys && !memory.refuses_when_full()
 }
 
 pub(super) fn has_evicted(info: &Info) -> bool {

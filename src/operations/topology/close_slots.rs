@@ -8,7 +8,7 @@ use super::assign::Census;
 use super::plan::{Decision, NodeCommand, Plan, Stop, find_replying, list_nodes};
 use super::requirements::require_agreement;
 use crate::decision::Harm;
-use crate::room::{add_rounding, describe_overflow, has_evicted, measure_spare_room};
+use crate::room::{add_rounding, describe_overflow, has_evicted, keeps_evicting, measure_spare_room};
 use rce_cluster::model::cluster_nodes::{NodeId, OpenSlot, SlotDirection};
 use rce_cluster::model::cluster_view::{ClusterView, Member, find_hidden_owners};
 use rce_cluster::model::plural::format_count;
@@ -22,7 +22,7 @@ pub fn compute_migrate_timeout(view: &ClusterView) -> Duration {
 }
 
 /// What would happen to the target if it got keys that take `bytes` on their owner. Returns `None` if the target has room for them, or if
-/// its memory is not known. That is only a caution for a cache that has evicted keys before.
+/// its memory is not known. That is only a caution for a cache that may evict any key, and has evicted some before.
 pub fn find_overflow(view: &ClusterView, target: &Member, bytes: u64) -> Option<Harm> {
     if bytes == 0 {
         return None;
@@ -36,11 +36,7 @@ pub fn find_overflow(view: &ClusterView, target: &Member, bytes: u64) -> Option<
 
     let info = target.info()?;
     let text = describe_overflow(target, memory, needed, info);
-    Some(if has_evicted(info) && !memory.refuses_when_full() {
-        Harm::Caution(text)
-    } else {
-        Harm::Risk(text)
-    })
+    Some(if has_evicted(info) && keeps_evicting(memory) { Harm::Caution(text) } else { Harm::Risk(text) })
 }
 
 /// Whether `node` has open slots, or is the peer in an open slot of `owner`. [`decide_keep`] needs the key counts of these nodes.

@@ -1,7 +1,9 @@
 //! The calls that are refused because they would lose keys or stop a shard, and those that only get a caution.
 
 use rce_cluster::model::address::Target;
+use rce_operations::decision::Harm;
 use rce_operations::holds::{SyncSettings, find_useless_hold};
+use rce_operations::topology::close_slots::find_overflow;
 use rce_operations::topology::promote::{self, Request};
 use rce_operations::topology::{assign, forget, set};
 
@@ -191,5 +193,18 @@ fn connections_of_the_bus_and_of_replicas_count_towards_maxclients() {
         for text in [describe(&cluster, set), decide_promotion(&cluster, "r1")] {
             assert_eq!(text.starts_with("risk: "), is_refused, "{text}");
         }
+    }
+}
+
+#[test]
+fn keys_may_move_into_a_full_cache_only_if_it_can_evict_any_key() {
+    for (policy, is_risk) in [("allkeys-lfu", false), ("volatile-lru", true), ("volatile-ttl", true)] {
+        let cluster = with_limit(Cluster::healthy(3, 1), "m1", 100, policy);
+        let cluster = cluster.info("m1", "db0", "keys=60000,expires=60000,avg_ttl=9000");
+        let view = poll(&cluster.clone().info("m1", "evicted_keys", "500"));
+
+        let harm = find_overflow(&view, view.member(cluster.id("m1")).unwrap(), 200_000_000).unwrap();
+
+        assert_eq!(matches!(harm, Harm::Risk(_)), is_risk, "{policy}");
     }
 }

@@ -159,6 +159,15 @@ fn restore_evicts_keys_only_from_a_cache_that_was_announced_as_full() {
     operator.run(&format!("{call} --dry-run")).expect(0, "is a full cache, and evicts other keys");
     operator.run(&format!("{call} --yes")).expect(0, "300 keys restored");
 
+    // The restored keys have no TTL, so they would displace all keys that this policy can evict.
+    client.send("FLUSHALL SYNC");
+    client.send("CONFIG SET maxmemory-policy volatile-lru");
+    for number in 0..300 {
+        client.send(format!("SET session{number} {} EX 9000", "x".repeat(30_000)));
+    }
+    operator.run(&format!("{call} --yes")).expect(1, "refuse the writes of clients when none is left");
+    client.send(format!("SET session {} EX 9000", "x".repeat(30_000)));
+
     client.send("FLUSHALL SYNC");
     let evicted = count_evicted();
     operator.run(&format!("{call} --yes")).expect(1, "has no memory for more keys");
