@@ -1,5 +1,6 @@
 //! One run of `repair`: the newest poll, the connections, the consent of the person, and what must be undone.
 
+mod loads;
 mod place;
 mod proof;
 mod rejoin_group;
@@ -16,6 +17,8 @@ use super::access::Access;
 use super::connection::{Connection, Consent};
 use super::error::{RepairError, Result};
 use super::terminal::Terminal;
+pub(super) use loads::Load;
+use loads::Loads;
 use proof::Watched;
 pub(super) use proof::read_state;
 use rce_cluster::model::address::Target;
@@ -53,6 +56,7 @@ pub(super) struct Session {
     pub(super) has_changed: bool,
     leftovers: Leftovers,
     watched: Watched,
+    loads: Loads,
     /// Whether a watched server has failed, restarted, changed its role or lost its keys.
     is_disturbed: bool,
     files: SideFiles,
@@ -84,6 +88,7 @@ impl Session {
             has_changed: false,
             leftovers: Leftovers::default(),
             watched: Watched::new(),
+            loads: Loads::default(),
             is_disturbed: false,
             files: SideFiles::default(),
             command: command.clone(),
@@ -103,6 +108,7 @@ impl Session {
     /// Polls the cluster, with all settings and node tables. The view has no members if no node replies.
     pub(super) async fn look(&mut self) -> Arc<ClusterView> {
         self.view = self.poll().await;
+        self.follow_loads();
         if self.first_view.count_reachable() == 0 {
             self.first_view = Arc::clone(&self.view);
         }

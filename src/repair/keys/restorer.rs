@@ -76,7 +76,7 @@ impl Restorer {
         let mut keys = batch.keys.iter().filter(|key| names.insert(&key.name)).collect_vec();
         self.tally.existing += (batch.keys.len() - keys.len()) as u64;
 
-        let end = Instant::now() + session.topology_wait();
+        let start = Instant::now();
         let mut existing = Vec::new();
         let mut has_waited = false;
         loop {
@@ -86,6 +86,7 @@ impl Restorer {
             session.set_failure_note("tally", Some(format!("So far: {}", self.tally)));
 
             let Some(obstacle) = counted? else { break };
+            let end = session.find_deadline(start, session.topology_wait());
             if Instant::now() >= end {
                 return Err(RepairError::Failed(format!("Keys cannot be restored now: {obstacle}.")));
             }

@@ -8,7 +8,7 @@ use tokio::time::sleep;
 
 use super::files::escape_dash;
 use crate::error::Result;
-use crate::session::{NODE_WAIT, NamedNode, PAUSE, RejoinGroup, Session};
+use crate::session::{Load, NODE_WAIT, NamedNode, PAUSE, RejoinGroup, Session};
 use crate::terminal::Progress;
 use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
@@ -42,17 +42,16 @@ pub(crate) async fn wait_for_all(
     }
 
     let mut end = Instant::now() + ARRIVAL_WAIT;
-    let mut loaded_bytes = BTreeMap::new();
+    let mut loads = BTreeMap::new();
     let mut progress = Progress::new(session.terminal);
     loop {
         let group = RejoinGroup { command: command.clone(), nodes: find_named_nodes(session, calls).await };
         let view = Arc::clone(&session.view);
 
         for node in group.nodes.iter().filter_map(|node| view.member(node.id?)) {
-            let bytes = node.info().and_then(|info| info.unsigned("loading_loaded_bytes")).unwrap_or(0);
-            let most = loaded_bytes.entry(node.id).or_insert(0);
-            if bytes > *most {
-                *most = bytes;
+            let Some(info) = node.info() else { continue };
+            let has_advanced = loads.entry(node.id).or_insert_with(Load::default).advance(info);
+            if has_advanced {
                 end = end.max(Instant::now() + NODE_WAIT);
             }
         }

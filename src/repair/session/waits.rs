@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 use tokio::time::sleep;
 
 use super::Session;
+use super::loads::{Load, Loads};
 use crate::connection::Connection;
 use crate::error::{RepairError, Result};
 use crate::terminal::Progress;
@@ -85,10 +86,11 @@ impl Session {
         pause: Duration,
         mut find: impl FnMut(&ClusterView) -> Option<T>,
     ) -> Option<T> {
-        let end = Instant::now() + limit;
+        let start = Instant::now();
         let mut progress = Progress::new(self.terminal);
         loop {
             let found = find(&*self.look().await);
+            let end = self.find_deadline(start, limit);
             if found.is_some() || Instant::now() >= end {
                 return found;
             }
@@ -107,7 +109,7 @@ impl Session {
                 // A server that was just started at a new address is not in the node tables yet.
                 Err(RepairError::Refused(Refusal::UnknownNode(_)))
                     if (parse_target(name).is_some() || self.may_be_new_pod(name))
-                        && wait.pause_before_retry(name, None).await =>
+                        && wait.pause_before_retry(&self.loads, name, None).await =>
                 {
                     self.look().await;
                     continue;
@@ -123,7 +125,7 @@ impl Session {
 
             let reason = member.and_then(Member::query_error).cloned();
             if reason.as_ref().is_some_and(is_about_login)
-                || !wait.pause_before_retry(name, member.and_then(Member::info)).await
+                || !wait.pause_before_retry(&self.loads, name, member.and_then(Member::info)).await
             {
                 let target = member.and_then(Member::replies_at).cloned().or(parse_target(name));
                 let target = target.unwrap_or_else(|| Target::Unix(name.into()));
@@ -182,7 +184,7 @@ impl Session {
                 Err(error @ RepairError::NoReply { .. }) => (None, error),
                 Err(error) => return Err(error),
             };
-            if !wait.pause_before_retry(&target.to_string(), info.as_ref()).await {
+            if !wait.pause_before_retry(&self.loads, &target.to_string(), info.as_ref()).await {
                 return Err(error);
             }
         }
@@ -196,7 +198,7 @@ fn is_about_login(error: &QueryError) -> bool {
 /// The deadline for a server that is starting. It is extended whenever the server has loaded more of its data.
 struct LoadingWait {
     end: Instant,
-    loaded_bytes: Option<u64>,
+    load: Load,
     progress: Progress,
 }
 
@@ -204,19 +206,20 @@ impl LoadingWait {
     fn new(session: &Session) -> Self {
         Self {
             end: Instant::now() + NODE_WAIT,
-            loaded_bytes: None,
+            load: Load::default(),
             progress: Progress::new(session.terminal),
         }
     }
 
     /// Pauses, and returns whether to try again. `info` is the reply of the server, if there was one.
-    async fn pause_before_retry(&mut self, name: &str, info: Option<&Info>) -> bool {
-        let loaded_bytes = info.and_then(|info| info.unsigned("loading_loaded_bytes"));
-        if loaded_bytes > self.loaded_bytes {
+    async fn pause_before_retry(&mut self, loads: &Loads, name: &str, info: Option<&Info>) -> bool {
+        let has_advanced = info.is_some_and(|info| self.load.advance(info));
+        if has_advanced {
             self.end = Instant::now() + NODE_WAIT;
-            self.loaded_bytes = loaded_bytes;
+            loads.record_progress();
         }
-        match loaded_bytes {
+
+        match info.and_then(|info| info.unsigned("loading_loaded_bytes")) {
             Some(bytes) => {
                 let total = info.and_then(|info| info.unsigned("loading_total_bytes")).unwrap_or(0);
                 self.progress.advance(bytes, total, || format!("{name} has loaded {}", format_bytes(bytes)));

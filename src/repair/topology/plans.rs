@@ -106,15 +106,17 @@ async fn wait_for_plan<T>(
     let start = Instant::now();
     let mut printed = None;
     loop {
-        match decide(session).await? {
+        let decision = decide(session).await?;
+        let left = session.find_deadline(start, limit).saturating_duration_since(Instant::now());
+        match decision {
             Ok(plan) => return Ok(Some(plan)),
             Err(Stop::Done(text)) => {
                 session.print(text);
                 return Ok(None);
             }
-            Err(Stop::Wait(text)) if start.elapsed() < limit => {
+            Err(Stop::Wait(text)) if !left.is_zero() => {
                 if printed.as_ref() != Some(&text) {
-                    let left = format_seconds(limit.saturating_sub(start.elapsed()).as_secs_f64().ceil());
+                    let left = format_seconds(left.as_secs_f64().ceil());
                     session.print(format!("Waiting up to {left}: {text}"));
                 }
                 printed = Some(text);
@@ -148,7 +150,7 @@ pub(super) async fn send(session: &mut Session, commands: &[NodeCommand]) -> Res
 pub(super) struct Attempts<'a> {
     /// Time after which the commands of the plan are sent again.
     pub(super) interval: Duration,
-    /// Time after which the plan has failed.
+    /// Time after which the plan has failed. It begins again while a server loads its data.
     pub(super) limit: Duration,
     /// The sentences that are printed if the plan has not succeeded within `limit`.
     pub(super) failure: &'a str,
@@ -180,14 +182,16 @@ pub(super) async fn carry_out<T: PartialEq>(
                     start = Instant::now();
                 }
                 sent_at = Some(Instant::now());
-                if let Err(error) = send_to_each(session, &new.commands).await {
-                    errors += 1;
-                    if errors == CONFIRMATIONS
-                        || error.needs_other_login()
-                        || attempts.interval >= attempts.limit
-                    {
+                match send_to_each(session, &new.commands).await {
+                    Ok(()) => {}
+                    Err(error) if error.needs_other_login() || attempts.interval >= attempts.limit => {
                         return Err(error);
                     }
+                    Err(RepairError::ErrorReply { node, code, .. }) if code == "LOADING" => {
+                        session.wait_for_server(&node, true).await?;
+                    }
+                    Err(error) if errors + 1 == CONFIRMATIONS => return Err(error),
+                    Err(_) => errors += 1,
                 }
             }
             Ok(_) => {}
@@ -197,11 +201,12 @@ pub(super) async fn carry_out<T: PartialEq>(
         }
 
         obstacles = if obstacle.is_some() { obstacles + 1 } else { 0 };
-        if obstacles == CONFIRMATIONS || start.elapsed() >= attempts.limit {
+        let end = session.find_deadline(start, attempts.limit);
+        if obstacles == CONFIRMATIONS || Instant::now() >= end {
             return Err(RepairError::Failed(obstacle.unwrap_or(reason)));
         }
 
-        progress.wait_until(start + attempts.limit, || "Waiting for the result".to_owned());
+        progress.wait_until(end, || "Waiting for the result".to_owned());
         sleep(PAUSE).await;
         session.look().await;
     }

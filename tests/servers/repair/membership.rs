@@ -100,6 +100,28 @@ fn meet_outlasts_the_loading_of_a_new_replica() {
     assert_eq!(count_keys(&cluster, &new), 200);
 }
 
+#[test]
+fn load_does_not_count_towards_the_wait_for_a_plan() {
+    skip_without_server!();
+    // The wait is 19 s with this node timeout, and the load takes 25 s.
+    let slow_loading = "key-load-delay 125000\nloading-process-events-interval-bytes 1024\nrdbcompression no";
+    let cluster = boot(Cluster::of(1, 1).conf(slow_loading).conf("cluster-replica-no-failover yes"));
+    let primary = cluster.primary(0);
+    let replica = cluster.replica(0);
+    let mut client = Client::new(primary);
+    for number in 0..200 {
+        client.send(format!("SETRANGE {number} 2000 x"));
+    }
+    client.send("SAVE");
+    cluster.kill(primary);
+    cluster.start(primary);
+
+    let ended = Operator::new().run(&format!("resync {replica} --dry-run"));
+
+    assert!(ended.printed.contains("is loading its data"), "{}", ended.printed);
+    assert_eq!(count_keys(&cluster, primary), 200, "{}", ended.printed);
+}
+
 /// Makes the first replica fall back to `SYNC`, with which it acknowledges no writes.
 pub(super) fn fall_back_to_sync(cluster: &Cluster) {
     let primary = cluster.primary(0);
