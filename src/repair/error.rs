@@ -78,6 +78,11 @@ impl RepairError {
         matches!(self, Self::ErrorReply { code, .. } if code == wanted)
     }
 
+    /// Whether a server has refused to run the command with this name.
+    pub(super) fn is_refusal_of(&self, name: &str) -> bool {
+        matches!(self, Self::ErrorReply { command, .. } | Self::Denied { command, .. } if command == name)
+    }
+
     /// Whether a server denies a command to this login, or does not have it.
     pub(super) fn is_unavailable(&self) -> bool {
         match self {

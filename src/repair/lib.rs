@@ -1,7 +1,7 @@
 //! The command `repair`: the only code that changes a server, and only when a person runs it.
 //!
 //! Each operation polls the cluster, prints what it will send, asks, sends it within time limits, and proves the result. Its
-//! temporary settings are set back after success, failure and signals. The decisions are in `operations`.
+//! temporary settings are set back after success, failure and signals, unless they still protect keys or clients. The decisions are in `operations`.
 //!
 //! All operations use the same layer, which keeps these guarantees:
 //!

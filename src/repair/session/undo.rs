@@ -15,6 +15,7 @@ use rce_cluster::model::shell_quote::quote_for_shell;
 use rce_cluster::model::slots::SlotSet;
 use rce_daemon::run::output::print_error;
 use rce_operations::key_access::{find_arriving_slots, find_importing_slots};
+use rce_operations::topology::plan::NodeCommand;
 
 /// How often a command that undoes a change is repeated if the server refuses it.
 const UNDO_REPEATS: u32 = 15;
@@ -28,7 +29,7 @@ const UNDONE_AT_ONCE: usize = 128;
 #[derive(Default)]
 pub(super) struct Leftovers {
     /// Commands that undo temporary changes, oldest first.
-    commands: Vec<(Target, Vec<String>)>,
+    commands: Vec<NodeCommand>,
     /// The slots that the run has marked as `IMPORTING`, by server.
     marks: BTreeMap<Target, SlotSet>,
     /// Servers whose hold may protect keys.
@@ -64,13 +65,19 @@ impl Session {
 
     /// Adds a command that [`Self::undo`] sends. Call it before the change, so that the change is also undone if a signal interrupts
     /// it.
-    pub(crate) fn add_undo(&mut self, target: &Target, words: &[&str]) {
-        self.leftovers.commands.push((target.clone(), words.iter().map(|word| (*word).to_owned()).collect()));
+    fn add_undo(&mut self, target: &Target, words: &[&str]) {
+        let words = words.iter().map(|word| (*word).to_owned()).collect();
+        self.leftovers.commands.push(NodeCommand { target: target.clone(), words });
     }
 
-    /// The number of commands that [`Self::undo`] would send.
-    pub(crate) fn count_undo(&self) -> usize {
-        self.leftovers.commands.len()
+    /// Removes and returns the commands that [`Self::undo`] would send. Their changes then outlast the run.
+    pub(crate) fn take_undo(&mut self) -> Vec<NodeCommand> {
+        std::mem::take(&mut self.leftovers.commands)
+    }
+
+    /// Adds commands that [`Self::undo`] sends, the last one first.
+    pub(crate) fn extend_undo(&mut self, commands: impl IntoIterator<Item = NodeCommand>) {
+        self.leftovers.commands.extend(commands);
     }
 
     /// Records `IMPORTING` marks that [`Self::undo`] removes. Call it before they are set, so that they are also removed if a signal
@@ -103,21 +110,16 @@ impl Session {
         }
     }
 
-    /// Drops the undo commands that were added since `count_undo` returned `earlier`.
-    pub(crate) fn forget_undo_since(&mut self, earlier: usize) {
-        self.leftovers.commands.truncate(earlier);
-    }
-
     /// Sends each server its undo commands, newest first. If that fails for a server, its commands are kept for another attempt.
     pub(crate) async fn undo(&mut self) -> Result<()> {
         self.prepare_removal_of_marks().await;
         let mut result = Ok(());
-        let targets = self.leftovers.commands.iter().rev().map(|(target, _)| target.clone());
+        let targets = self.leftovers.commands.iter().rev().map(|command| command.target.clone());
         for target in targets.sorted().dedup().collect_vec() {
-            let commands = self.leftovers.commands.iter().rev().filter(|(other, _)| *other == target);
-            let commands = commands.map(|(_, words)| words).collect_vec();
+            let commands = self.leftovers.commands.iter().rev().filter(|command| command.target == target);
+            let commands = commands.map(|command| &command.words).collect_vec();
             match self.send_until_accepted(&target, &commands).await {
-                Ok(()) => self.leftovers.commands.retain(|(other, _)| *other != target),
+                Ok(()) => self.leftovers.commands.retain(|command| command.target != target),
                 Err(error) => result = Err(error),
             }
         }
@@ -178,7 +180,7 @@ impl Session {
         let Err(error) = self.undo().await else { return Ok(()) };
         print_error(&error.to_string());
         print_error("Temporary changes are left. Send these commands when the node replies:");
-        for (target, words) in self.leftovers.commands.iter().rev() {
+        for NodeCommand { target, words } in self.leftovers.commands.iter().rev() {
             print_error(&format!("  {target}> {}", words.iter().map(|word| quote_for_shell(word)).join(" ")));
         }
         Err(error)

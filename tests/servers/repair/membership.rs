@@ -1,7 +1,7 @@
 //! `forget`, `meet`, `resync`, `set` and `copy-functions`, and the refusal on a managed service.
 
 use super::harness::{Client, Fault, Operator, await_info, boot, count_keys, setting, write_keys};
-use common::real_servers::{Cluster, await_that, id};
+use common::real_servers::{Cluster, await_that, id, set};
 
 #[test]
 fn dead_replica_is_forgotten_on_all_nodes_at_once() {
@@ -187,6 +187,36 @@ fn replica_that_uses_sync_is_reset_and_attached_again() {
         assert_eq!(count_keys(&cluster, replica), 20);
         broken.bring_back();
     }
+}
+
+#[test]
+fn interrupted_resync_keeps_its_settings_until_the_way_forward_has_waited_for_the_sync() {
+    skip_without_server!();
+    let cluster = boot(Cluster::of(3, 1));
+    let primary = cluster.primary(0);
+    let replica = cluster.replica(0);
+    let operator = Operator::new();
+    let read_settings = || {
+        [
+            setting(&cluster, primary, "min-replicas-to-write"),
+            setting(&cluster, replica, "replica-serve-stale-data"),
+        ]
+    };
+    write_keys(&cluster, primary, "b", "", 20);
+    fall_back_to_sync(&cluster);
+    set(&cluster, primary, "min-replicas-to-write", "1");
+    set(&cluster, primary, "repl-diskless-sync-delay", "200");
+
+    let running = operator.start(&format!("resync {replica} --yes"));
+    await_that("the replica waits", || cluster.cli(primary, &["INFO"]).contains("state=wait_bgsave"));
+    let printed = running.interrupt("HUP").expect(1, "Interrupted");
+
+    assert_eq!(read_settings(), ["0", "no"]);
+    assert!(printed.contains(&format!("min-replicas-to-write on {primary}")));
+
+    set(&cluster, primary, "repl-diskless-sync-delay", "0");
+    operator.follow_way_forward(&printed);
+    assert_eq!(read_settings(), ["1", "yes"]);
 }
 
 #[test]
