@@ -2,19 +2,22 @@
 //!
 //! The test syncs the file, and the server serves nobody meanwhile. So as few servers as possible get it.
 
+use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
 use futures_util::{StreamExt, stream};
+use itertools::Itertools;
 
 use crate::connection::OPEN_CONNECTIONS;
 use crate::error::{RepairError, Result};
 use crate::session::Session;
+use crate::terminal::Progress;
 use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::reply::Reply;
 use rce_operations::decision::Announcement;
 use rce_operations::topology::plan::list_nodes;
-use rce_operations::topology::writers::is_serving_primary;
+use rce_operations::topology::writers::{DiskTests, is_serving_primary};
 
 /// The command that tests a disk. It only returns an error if the server cannot write its `nodes.conf`.
 pub(crate) const TEST_DISK: [&str; 2] = ["CLUSTER", "SAVECONFIG"];
@@ -62,41 +65,67 @@ pub(crate) fn announce_test(
     ))
 }
 
-/// Fails unless each of these servers can write its `nodes.conf`, or the person accepts the risk. Serving primaries come last, and are
-/// left out if another disk was slow. Returns whether a disk was slow.
-pub(crate) async fn test_disks(session: &Session, servers: &[Target]) -> Result<bool> {
-    let (primaries, others): (Vec<_>, Vec<_>) =
-        servers.iter().partition(|target| is_serving_primary(&session.view, target));
-
-    let Some(slow) = test_together(session, &others).await? else {
-        return Ok(test_together(session, &primaries).await?.is_some());
-    };
-    if !primaries.is_empty() {
-        session.print(format!(
-            "The disk of {slow} is slow, so these primaries get no test: {}.",
-            list_nodes(primaries)
-        ));
+/// Adds the test to the announcement of a plan, and names the primaries that get none.
+pub(crate) fn announce_tests(
+    announcement: Announcement,
+    view: &ClusterView,
+    tests: &DiskTests,
+) -> Announcement {
+    let announcement = announce_test(announcement, view, &tests.tested);
+    if tests.spared.is_empty() {
+        return announcement;
     }
-    Ok(true)
+
+    announcement.caution(format!(
+        "A primary without that test exits if its disk is full, and its replica then takes over: {}.",
+        list_nodes(&tests.spared)
+    ))
 }
 
-/// Tests servers at the same time, and returns one whose disk is slow.
-async fn test_together<'a>(session: &Session, servers: &[&'a Target]) -> Result<Option<&'a Target>> {
-    let tests = servers.iter().map(async |target| {
-        let start = Instant::now();
-        let reply = async { session.connect(target).await?.call(&TEST_DISK).await }.await;
-        (reply, start.elapsed())
-    });
-    let results: Vec<_> = stream::iter(tests).buffered(OPEN_CONNECTIONS).collect().await;
+/// Fails unless each of these servers can write its `nodes.conf`, or the person accepts the risk. The servers are tested one at a time,
+/// so that slow disks never block several of them. Serving primaries come last, and a slow disk ends their tests, which is a risk.
+/// Returns whether a disk was slow.
+pub(crate) async fn test_disks(session: &Session, servers: &[Target]) -> Result<bool> {
+    let is_serving = |target: &&Target| is_serving_primary(&session.view, target);
+    let mut waiting = VecDeque::from_iter(servers.iter().sorted_by_key(is_serving));
+    let mut progress = Progress::new(session.terminal);
+    let mut has_slow_disk = false;
 
-    let mut slow = None;
-    for (target, (reply, duration)) in servers.iter().zip(results) {
-        check_test(session, target, reply)?;
-        if duration >= SLOW_TEST {
-            slow = Some(*target);
+    while let Some(target) = waiting.pop_front() {
+        let duration = test_disk(session, target).await?;
+        let done = servers.len() - waiting.len();
+        progress.advance(done as u64, servers.len() as u64, || "Testing the disks".to_owned());
+        if duration < SLOW_TEST {
+            continue;
+        }
+
+        has_slow_disk = true;
+        let primaries = waiting.split_off(waiting.partition_point(|target| !is_serving(target)));
+        if !primaries.is_empty() {
+            session.terminal.accept_risk(format!(
+                "The disk of {target} is slow, so these primaries get no test: {}. If their disks are full, they exit, and the cluster \
+                 can stay down.",
+                list_nodes(primaries)
+            ))?;
         }
     }
-    Ok(slow)
+    Ok(has_slow_disk)
+}
+
+/// Tests one server, and returns how long that took.
+async fn test_disk(session: &Session, target: &Target) -> Result<Duration> {
+    let mut start = Instant::now();
+    let reply = match session.connect(target).await {
+        Ok(mut server) => {
+            // A slow login is no slow disk.
+            start = Instant::now();
+            server.call(&TEST_DISK).await
+        }
+        Err(error) => Err(error),
+    };
+
+    check_test(session, target, reply)?;
+    Ok(start.elapsed())
 }
 
 /// Fails if the reply to [`TEST_DISK`] shows that a server would exit, unless the person accepts the risk.

@@ -8,7 +8,7 @@ use itertools::Itertools;
 use tokio::time::sleep;
 
 use crate::connection::OPEN_CONNECTIONS;
-use crate::disks::{announce_test, leave_out_tolerant, test_disks};
+use crate::disks::{announce_tests, leave_out_tolerant, test_disks};
 use crate::error::{RepairError, Result};
 use crate::session::{PAUSE, Session};
 use crate::terminal::Progress;
@@ -17,7 +17,7 @@ use rce_cluster::model::formats::format_seconds;
 use rce_operations::server_state::Reliance;
 use rce_operations::topology::addresses::find_former_holder;
 use rce_operations::topology::plan::{Decision, NodeCommand, Plan, Stop};
-use rce_operations::topology::writers::list_tested_servers;
+use rce_operations::topology::writers::{DiskTests, choose_tests, is_serving_primary, list_writers};
 
 /// Time after which the commands of a plan are sent again. It is shorter than the five seconds after which a `CLUSTER FAILOVER`
 /// expires.
@@ -68,8 +68,8 @@ pub(super) async fn agree<T: PartialEq>(
     }
 
     let limit = if session.terminal.is_dry_run { usize::MAX } else { PRINTED_COMMANDS };
-    let tested = leave_out_tolerant(session, list_tested_servers(&session.view, &plan)).await;
-    let announcement = announce_test(plan.announce(limit), &session.view, &tested);
+    let mut tests = plan_tests(session, &plan).await;
+    let announcement = announce_tests(plan.announce(limit), &session.view, &tests);
 
     let has_asked = session.confirm(&announcement).await?;
     if has_asked {
@@ -80,10 +80,25 @@ pub(super) async fn agree<T: PartialEq>(
         }
         session.check_risks(&new.risks)?;
         plan = new;
+
+        let announced = tests;
+        tests = plan_tests(session, &plan).await;
+        let mut further = tests.tested.iter().filter(|target| !announced.tested.contains(target));
+        if further.any(|target| is_serving_primary(&session.view, target)) {
+            return Err(RepairError::refuse(CHANGED));
+        }
     }
 
-    test_disks(session, &tested).await?;
+    test_disks(session, &tests.tested).await?;
+    for target in &tests.spared {
+        session.watch_as_announced(target, Reliance::Process).await?;
+    }
     Ok(Some(plan))
+}
+
+async fn plan_tests<T>(session: &Session, plan: &Plan<T>) -> DiskTests {
+    let writers = leave_out_tolerant(session, list_writers(&session.view, plan)).await;
+    choose_tests(&session.view, plan, writers)
 }
 
 /// Watches the servers that get these commands, so that the run fails if one of them does not keep what `reliance` names.

@@ -1,6 +1,7 @@
 //! The decisions of the operations of `repair`, on simulated clusters.
 
 mod absent;
+mod disks;
 mod incidents;
 mod keys;
 mod losses;

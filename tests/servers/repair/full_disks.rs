@@ -131,7 +131,7 @@ fn list_tested(cluster: &Cluster) -> Vec<usize> {
 }
 
 #[test]
-fn serving_primary_is_tested_only_without_a_replica_or_after_a_failed_save() {
+fn only_a_primary_that_would_be_replaced_gets_no_test() {
     skip_without_server!();
     let cluster = boot_replicated(&server());
     let ghost = id(&cluster, cluster.replica(1));
@@ -145,7 +145,7 @@ fn serving_primary_is_tested_only_without_a_replica_or_after_a_failed_save() {
 }
 
 #[test]
-fn no_serving_primary_is_tested_after_a_slow_disk() {
+fn slow_disk_ends_the_tests_of_serving_primaries_which_is_a_risk() {
     skip_without_server!();
     let directory = TempDir::new().unwrap();
     let cluster = boot_replicated(&write_slow_server(&directory));
@@ -154,7 +154,10 @@ fn no_serving_primary_is_tested_after_a_slow_disk() {
     slow_down_disk(&cluster, cluster.replica(0));
 
     let call = format!("forget {ghost} --seed {} --yes", cluster.primary(0));
-    Operator::new().run(&call).expect(0, "is slow, so these primaries get no test");
+    Operator::new().run(&call).expect(1, "is slow, so these primaries get no test");
+    assert!(cluster.cli(cluster.primary(0), &["CLUSTER", "NODES"]).contains(&ghost));
+
+    Operator::new().run(&format!("{call} --accept-risk")).expect(0, "is gone");
 
     assert_eq!(list_tested(&cluster), [3, 5]);
 }
@@ -169,4 +172,37 @@ fn only_the_node_with_the_mark_is_tested_before_it_is_removed() {
     Operator::new().run(&format!("close-slots {owner} --yes")).expect(0, "No slot of");
 
     assert_eq!(list_tested(&cluster), [1]);
+}
+
+#[test]
+fn call_fails_if_the_primary_without_a_test_exits() {
+    skip_without_server!();
+    let mut cluster = boot_replicated(&server());
+    let new = cluster.add();
+    let operator = Operator::new();
+    let call = format!("meet {} {new}", cluster.replica(0));
+    let printed = operator.run(&format!("{call} --dry-run")).expect(0, "its replica then takes over: ");
+    let is_spared = |node: &&String| printed.contains(&format!("takes over: {node}."));
+    let spared = cluster.nodes().iter().find(is_spared).unwrap();
+
+    // Whether a server writes the file within the run depends on gossip, so a kill stands for its exit.
+    let mut running = operator.start(&format!("{call} --yes"));
+    running.await_text("CLUSTER MEET");
+    cluster.kill(spared);
+
+    running.wait().expect(1, &format!("{spared} does not reply"));
+}
+
+#[test]
+fn setting_that_goes_into_the_node_table_needs_a_disk() {
+    skip_without_server!();
+    let cluster = boot(Cluster::of(1, 0));
+    let node = cluster.primary(0);
+    let operator = Operator::new();
+    block_file(&cluster, node, "nodes.conf");
+
+    let call = format!("set cluster-replica-no-failover yes {node} --yes");
+    operator.run(&call).expect(1, "cannot save its nodes.conf");
+
+    operator.run(&format!("set slowlog-max-len 7 {node} --yes")).expect(0, "on 1 node");
 }
