@@ -1,8 +1,10 @@
 //! A law: an operation does no harm to an application, except for the effects that it has printed before it asked. That holds however
-//! hard a node is to repair. In CI, each operation meets one hard node. In the long run, it meets all of them.
+//! hard one or two nodes are to repair, and whenever a signal ends the operation. In CI, each situation meets a few operations. In the long
+//! run, it meets all of them.
 
 mod application;
 pub(super) mod hardships;
+mod interruptions;
 mod repairs;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,6 +15,7 @@ use super::harness::{Operator, all_settings, await_info, await_replica, is_long_
 use application::{Application, write_live_keys};
 use common::real_servers::{Cluster, field};
 use hardships::{Hardship, write_slow_server};
+use interruptions::{Interruption, choose_seed};
 use repairs::Repair;
 
 /// What an application can suffer. A text is the address of a node.
@@ -82,12 +85,31 @@ fn boot_shop(program: &str) -> Cluster {
     cluster
 }
 
-/// Runs an operation next to the application, and returns what is wrong with it.
-fn find_violation(program: &str, hardship: Hardship, repair: Repair) -> Option<String> {
+/// Whether a hard shard is a reason to refuse a call with this output.
+fn is_refused_rightly(hardship: Hardship, shard: usize, repair: Repair, printed: &str) -> bool {
+    match hardship {
+        Hardship::NearlyFull(_) => {
+            repair.needs_memory_of(shard) && printed.contains("has no memory for more keys")
+        }
+        Hardship::FullDisk => printed.contains("cannot save its nodes.conf"),
+        Hardship::SlowDisk => printed.contains("is slow, so these primaries get no test"),
+        _ => false,
+    }
+}
+
+/// Runs an operation next to the application, and returns what is wrong with it. Each hardship comes with the number of its shard.
+fn find_violation(
+    program: &str,
+    hardships: &[(Hardship, usize)],
+    repair: Repair,
+    interruption: Option<Interruption>,
+) -> Option<String> {
     let mut cluster = boot_shop(program);
     let operator = Operator::new();
     let call = repair.prepare(&mut cluster, &operator);
-    hardship.apply(&cluster);
+    for (hardship, shard) in hardships {
+        hardship.apply(&cluster, *shard);
+    }
     let list_settings = || [cluster.primary(0), cluster.replica(0)].map(|node| all_settings(&cluster, node));
 
     let application = Application::start(&cluster);
@@ -96,7 +118,11 @@ fn find_violation(program: &str, hardship: Hardship, repair: Repair) -> Option<S
     let earlier_settings = list_settings();
 
     let announcement = operator.run(&format!("{call} --dry-run")).printed;
-    let ended = operator.run(&format!("{call} --yes"));
+    let call = format!("{call} --yes");
+    let ended = match interruption {
+        Some(interruption) => interruption.run_and_finish(&operator, &call),
+        None => operator.run(&call),
+    };
 
     let mut harms = application.stop();
     let changed = read_signs(&cluster).into_iter().filter(|(harm, value)| earlier_signs[harm] != *value);
@@ -105,31 +131,40 @@ fn find_violation(program: &str, hardship: Hardship, repair: Repair) -> Option<S
         harms.difference(&earlier_harms).filter(|harm| !harm.is_stated_in(&announcement)),
     );
 
-    let lacks_memory = repair.needs_memory() && matches!(hardship, Hardship::NearlyFull(_));
-    let is_refused_rightly = lacks_memory && ended.printed.contains("has no memory for more keys");
+    let may_fail = hardships
+        .iter()
+        .any(|(hardship, shard)| is_refused_rightly(*hardship, *shard, repair, &ended.printed));
     let may_change_settings = matches!(repair, Repair::Hold | Repair::Release | Repair::Rejoin | Repair::Set);
     let problem = if !unstated.is_empty() {
         format!("has caused {unstated:?}")
-    } else if ended.code != Some(0) && !is_refused_rightly {
+    } else if ended.code != Some(0) && !may_fail {
         "has failed".to_owned()
     } else if !may_change_settings && list_settings() != earlier_settings {
         "has left a setting".to_owned()
     } else {
         return None;
     };
-    Some(format!("{repair:?} {problem}:\n{:.3000}", ended.printed))
+    Some(format!("{repair:?} {problem}, with the interruption {interruption:?}:\n{:.5000}", ended.printed))
 }
 
 fn assert_no_harm(hardship: Hardship, sample: &[Repair]) {
+    assert_law(&[(hardship, 0)], sample, None);
+}
+
+/// Asserts the law for the sample, or in the long run for all calls. With a seed, each call is interrupted.
+fn assert_law(hardships: &[(Hardship, usize)], sample: &[Repair], seed: Option<u64>) {
     skip_without_server!();
     let directory = TempDir::new().unwrap();
     let program = write_slow_server(&directory);
 
     let repairs = if is_long_run() { &Repair::ALL[..] } else { sample };
-    let violations =
-        Vec::from_iter(repairs.iter().filter_map(|repair| find_violation(&program, hardship, *repair)));
+    let mut violations = Vec::new();
+    for repair in repairs {
+        let interruption = seed.map(|seed| Interruption::draw(seed, *repair));
+        violations.extend(find_violation(&program, hardships, *repair, interruption));
+    }
 
-    assert!(violations.is_empty(), "{}", violations.join("\n\n"));
+    assert!(violations.is_empty(), "seed {seed:?}: {}", violations.join("\n\n"));
 }
 
 #[test]
@@ -183,4 +218,26 @@ fn repairs_spare_a_node_that_limits_the_memory_of_clients() {
 #[test]
 fn repairs_spare_a_node_that_limits_the_output_of_clients() {
     assert_no_harm(Hardship::OutputLimit, &[Repair::SaveReplica, Repair::MoveSlotOut]);
+}
+
+#[test]
+fn repairs_spare_two_primaries_with_full_disks() {
+    assert_law(&[(Hardship::FullDisk, 0), (Hardship::FullDisk, 2)], &[Repair::MeetAsReplica], None);
+}
+
+#[test]
+fn repairs_spare_two_primaries_with_slow_disks() {
+    assert_law(&[(Hardship::SlowDisk, 0), (Hardship::SlowDisk, 1)], &[Repair::Promote], None);
+}
+
+#[test]
+fn repairs_spare_a_slow_replica_next_to_a_nearly_full_node() {
+    let hardships = [(Hardship::SlowReplica, 0), (Hardship::NearlyFull("volatile-lru"), 1)];
+    assert_law(&hardships, &[Repair::MoveSlotOut], None);
+}
+
+#[test]
+fn interrupted_repairs_spare_a_primary_that_needs_its_replica() {
+    let sample = [Repair::ResyncEmptied, Repair::MoveSlotOut];
+    assert_law(&[(Hardship::RequiredReplica, 0)], &sample, Some(choose_seed()));
 }

@@ -5,11 +5,12 @@ use std::io::{PipeWriter, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
-use std::time::Duration;
+use std::thread::sleep;
+use std::time::{Duration, Instant};
 
 use tempfile::TempDir;
 
-use common::real_servers::{Cluster, Shape, await_that, end, field, server, set, signal};
+use common::real_servers::{Cluster, HANGS, Shape, await_that, end, field, server, set, signal};
 
 /// Boots a cluster that fails over quickly.
 pub(super) fn boot(shape: Shape) -> Cluster {
@@ -188,6 +189,22 @@ impl Running {
     /// Sends a signal, such as `INT`, and waits for the end.
     pub(super) fn interrupt(self, name: &str) -> Ended {
         signal(self.child.id(), name);
+        self.wait()
+    }
+
+    /// Sends a signal at this time after the first output, unless the process has ended by then. Waits for the end.
+    pub(super) fn interrupt_after(mut self, delay: Duration, name: &str) -> Ended {
+        let mut signal_at = None;
+        let end = Instant::now() + HANGS;
+        while self.child.try_wait().unwrap().is_none() && Instant::now() < end {
+            if signal_at.is_none() && !self.printed().is_empty() {
+                signal_at = Some(Instant::now() + delay);
+            }
+            if signal_at.is_some_and(|at| Instant::now() >= at) {
+                return self.interrupt(name);
+            }
+            sleep(Duration::from_millis(2));
+        }
         self.wait()
     }
 

@@ -1,4 +1,4 @@
-//! The ways in which the first shard of a cluster is hard to repair.
+//! The ways in which a shard of a cluster is hard to repair.
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
@@ -6,14 +6,16 @@ use std::process::Command;
 
 use tempfile::TempDir;
 
-use crate::repair::harness::{limit_memory, setting};
-use common::real_servers::{Cluster, server, set};
+use crate::repair::harness::{block_file, limit_memory, setting};
+use common::real_servers::{Cluster, await_that, field, server, set};
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Hardship {
     /// The primary has 6 MB of free memory, and this policy.
     NearlyFull(&'static str),
     SlowDisk,
+    /// The primary cannot write its `nodes.conf`, and nothing shows that yet.
+    FullDisk,
     SlowReplica,
     RequiredReplica,
     ClientMemory,
@@ -21,9 +23,9 @@ pub(super) enum Hardship {
 }
 
 impl Hardship {
-    pub(super) fn apply(self, cluster: &Cluster) {
-        let primary = cluster.primary(0);
-        let replica = cluster.replica(0);
+    pub(super) fn apply(self, cluster: &Cluster, shard: usize) {
+        let primary = cluster.primary(shard);
+        let replica = cluster.replica(shard);
         let set_on_shard = |name, value: &str| {
             set(cluster, replica, name, value);
             set(cluster, primary, name, value);
@@ -36,6 +38,10 @@ impl Hardship {
                 set_on_shard("maxmemory-policy", policy);
             }
             Self::SlowDisk => slow_down_disk(cluster, primary),
+            Self::FullDisk => {
+                await_settled_tables(cluster);
+                block_file(cluster, primary, "nodes.conf");
+            }
             Self::SlowReplica => {
                 fs::write(cluster.file(replica, "slow-link"), "").unwrap();
                 set_on_shard("client-output-buffer-limit", "replica 6mb 0 0");
@@ -44,6 +50,30 @@ impl Hardship {
             Self::ClientMemory => set_on_shard("maxmemory-clients", "2mb"),
             Self::OutputLimit => set_on_shard("client-output-buffer-limit", "normal 1mb 0 0"),
         }
+    }
+}
+
+/// Waits until the nodes have no more news for each other, which would make them write their `nodes.conf` without any repair.
+fn await_settled_tables(cluster: &Cluster) {
+    let has_joined = |node: &&String| cluster.cli(node, &["CLUSTER", "NODES"]).lines().count() > 1;
+    let members = Vec::from_iter(cluster.nodes().iter().filter(has_joined));
+    let count_failed = |node: &str| cluster.cli(node, &["CLUSTER", "NODES"]).matches(",fail ").count();
+    let dead = cluster.cli(members[0], &["CLUSTER", "NODES"]).lines().count() - members.len();
+    await_that("the dead nodes are flagged", || members.iter().all(|node| count_failed(node) == dead));
+
+    // A message carries the epochs of its sender to all peers at once. The second round spreads what the first one has changed.
+    let count_received = |node: &str| {
+        let info = cluster.cli(node, &["CLUSTER", "INFO"]);
+        field(&info, "cluster_stats_messages_publish_received").map_or(0, |count| count.parse().unwrap())
+    };
+    for _ in 0..2 {
+        let wanted = Vec::from_iter(members.iter().map(|node| count_received(node) + members.len() - 1));
+        for node in &members {
+            cluster.cli(node, &["PUBLISH", "epochs", "now"]);
+        }
+        await_that("all messages have arrived", || {
+            members.iter().zip(&wanted).all(|(node, wanted)| count_received(node) >= *wanted)
+        });
     }
 }
 

@@ -58,12 +58,15 @@ impl Repair {
         Self::Wait,
     ];
 
-    /// Whether the call adds more keys to the first shard than a nearly full node can take.
-    pub(super) fn needs_memory(self) -> bool {
-        matches!(
-            self,
-            Self::RestoreQueue | Self::RestoreQueueOfOldFile | Self::RestoreManyKeys | Self::MoveSlotIn
-        )
+    /// Whether the call adds more keys to this shard than a nearly full node can take.
+    pub(super) fn needs_memory_of(self, shard: usize) -> bool {
+        match self {
+            Self::RestoreQueue | Self::RestoreQueueOfOldFile | Self::RestoreManyKeys | Self::MoveSlotIn => {
+                shard == 0
+            }
+            Self::MoveSlotOut => shard == 1,
+            _ => false,
+        }
     }
 
     /// Creates the situation on the first shard, and returns the arguments of the call.
