@@ -222,7 +222,7 @@ fn repairs_spare_a_node_that_limits_the_output_of_clients() {
 
 #[test]
 fn repairs_spare_two_primaries_with_full_disks() {
-    assert_law(&[(Hardship::FullDisk, 0), (Hardship::FullDisk, 2)], &[Repair::MeetAsReplica], None);
+    assert_law(&[(Hardship::FullDisk, 0), (Hardship::FullDisk, 1)], &[Repair::MeetAsReplica], None);
 }
 
 #[test]

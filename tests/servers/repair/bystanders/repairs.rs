@@ -126,8 +126,8 @@ impl Repair {
             }
             Self::Set => format!("set slowlog-max-len 256 --seed {node}"),
             Self::Forget => {
-                let ghost = id(cluster, cluster.replica(1));
-                cluster.kill(cluster.replica(1));
+                let ghost = id(cluster, cluster.replica(2));
+                cluster.kill(cluster.replica(2));
                 format!("forget {ghost} --seed {peer}")
             }
             Self::MeetAsReplica => format!("meet {node} {} --as-replica", cluster.add()),
