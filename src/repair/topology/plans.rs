@@ -8,7 +8,7 @@ use itertools::Itertools;
 use tokio::time::sleep;
 
 use crate::connection::OPEN_CONNECTIONS;
-use crate::disks::{announce_test, leave_out_tolerant, test_disks};
+use crate::disks::{announce_tests, leave_out_tolerant, test_disks};
 use crate::error::{RepairError, Result};
 use crate::session::{PAUSE, Session};
 use crate::terminal::Progress;
@@ -17,7 +17,7 @@ use rce_cluster::model::formats::format_seconds;
 use rce_operations::server_state::Reliance;
 use rce_operations::topology::addresses::find_former_holder;
 use rce_operations::topology::plan::{Decision, NodeCommand, Plan, Stop};
-use rce_operations::topology::writers::list_tested_servers;
+use rce_operations::topology::writers::{DiskTests, choose_tests, is_serving_primary, list_writers};
 
 /// Time after which the commands of a plan are sent again. It is shorter than the five seconds after which a `CLUSTER FAILOVER`
 /// expires.
@@ -68,8 +68,8 @@ pub(super) async fn agree<T: PartialEq>(
     }
 
     let limit = if session.terminal.is_dry_run { usize::MAX } else { PRINTED_COMMANDS };
-    let tested = leave_out_tolerant(session, list_tested_servers(&session.view, &plan)).await;
-    let announcement = announce_test(plan.announce(limit), &session.view, &tested);
+    let mut tests = plan_tests(session, &plan).await;
+    let announcement = announce_tests(plan.announce(limit), &session.view, &tests);
 
     let has_asked = session.confirm(&announcement).await?;
     if has_asked {
@@ -80,10 +80,25 @@ pub(super) async fn agree<T: PartialEq>(
         }
         session.check_risks(&new.risks)?;
         plan = new;
+
+        let announced = tests;
+        tests = plan_tests(session, &plan).await;
+        let mut further = tests.tested.iter().filter(|target| !announced.tested.contains(target));
+        if further.any(|target| is_serving_primary(&session.view, target)) {
+            return Err(RepairError::refuse(CHANGED));
+        }
     }
 
-    test_disks(session, &tested).await?;
+    test_disks(session, &tests.tested).await?;
+    for target in &tests.spared {
+        session.watch_as_announced(target, Reliance::Process).await?;
+    }
     Ok(Some(plan))
+}
+
+async fn plan_tests<T>(session: &Session, plan: &Plan<T>) -> DiskTests {
+    let writers = leave_out_tolerant(session, list_writers(&session.view, plan)).await;
+    choose_tests(&session.view, plan, writers)
 }
 
 /// Watches the servers that get these commands, so that the run fails if one of them does not keep what `reliance` names.
@@ -106,15 +121,17 @@ async fn wait_for_plan<T>(
     let start = Instant::now();
     let mut printed = None;
     loop {
-        match decide(session).await? {
+        let decision = decide(session).await?;
+        let left = session.find_deadline(start, limit).saturating_duration_since(Instant::now());
+        match decision {
             Ok(plan) => return Ok(Some(plan)),
             Err(Stop::Done(text)) => {
                 session.print(text);
                 return Ok(None);
             }
-            Err(Stop::Wait(text)) if start.elapsed() < limit => {
+            Err(Stop::Wait(text)) if !left.is_zero() => {
                 if printed.as_ref() != Some(&text) {
-                    let left = format_seconds(limit.saturating_sub(start.elapsed()).as_secs_f64().ceil());
+                    let left = format_seconds(left.as_secs_f64().ceil());
                     session.print(format!("Waiting up to {left}: {text}"));
                 }
                 printed = Some(text);
@@ -148,7 +165,7 @@ pub(super) async fn send(session: &mut Session, commands: &[NodeCommand]) -> Res
 pub(super) struct Attempts<'a> {
     /// Time after which the commands of the plan are sent again.
     pub(super) interval: Duration,
-    /// Time after which the plan has failed.
+    /// Time after which the plan has failed. It begins again while a server loads its data.
     pub(super) limit: Duration,
     /// The sentences that are printed if the plan has not succeeded within `limit`.
     pub(super) failure: &'a str,
@@ -180,14 +197,16 @@ pub(super) async fn carry_out<T: PartialEq>(
                     start = Instant::now();
                 }
                 sent_at = Some(Instant::now());
-                if let Err(error) = send_to_each(session, &new.commands).await {
-                    errors += 1;
-                    if errors == CONFIRMATIONS
-                        || error.needs_other_login()
-                        || attempts.interval >= attempts.limit
-                    {
+                match send_to_each(session, &new.commands).await {
+                    Ok(()) => {}
+                    Err(error) if error.needs_other_login() || attempts.interval >= attempts.limit => {
                         return Err(error);
                     }
+                    Err(RepairError::ErrorReply { node, code, .. }) if code == "LOADING" => {
+                        session.wait_for_server(&node, true).await?;
+                    }
+                    Err(error) if errors + 1 == CONFIRMATIONS => return Err(error),
+                    Err(_) => errors += 1,
                 }
             }
             Ok(_) => {}
@@ -197,11 +216,12 @@ pub(super) async fn carry_out<T: PartialEq>(
         }
 
         obstacles = if obstacle.is_some() { obstacles + 1 } else { 0 };
-        if obstacles == CONFIRMATIONS || start.elapsed() >= attempts.limit {
+        let end = session.find_deadline(start, attempts.limit);
+        if obstacles == CONFIRMATIONS || Instant::now() >= end {
             return Err(RepairError::Failed(obstacle.unwrap_or(reason)));
         }
 
-        progress.wait_until(start + attempts.limit, || "Waiting for the result".to_owned());
+        progress.wait_until(end, || "Waiting for the result".to_owned());
         sleep(PAUSE).await;
         session.look().await;
     }

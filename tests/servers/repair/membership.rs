@@ -1,7 +1,7 @@
 //! `forget`, `meet`, `resync`, `set` and `copy-functions`, and the refusal on a managed service.
 
 use super::harness::{Client, Fault, Operator, await_info, boot, count_keys, setting, write_keys};
-use common::real_servers::{Cluster, await_that, id};
+use common::real_servers::{Cluster, await_that, id, set};
 
 #[test]
 fn dead_replica_is_forgotten_on_all_nodes_at_once() {
@@ -100,6 +100,28 @@ fn meet_outlasts_the_loading_of_a_new_replica() {
     assert_eq!(count_keys(&cluster, &new), 200);
 }
 
+#[test]
+fn load_does_not_count_towards_the_wait_for_a_plan() {
+    skip_without_server!();
+    // The wait is 19 s with this node timeout, and the load takes 25 s.
+    let slow_loading = "key-load-delay 125000\nloading-process-events-interval-bytes 1024\nrdbcompression no";
+    let cluster = boot(Cluster::of(1, 1).conf(slow_loading).conf("cluster-replica-no-failover yes"));
+    let primary = cluster.primary(0);
+    let replica = cluster.replica(0);
+    let mut client = Client::new(primary);
+    for number in 0..200 {
+        client.send(format!("SETRANGE {number} 2000 x"));
+    }
+    client.send("SAVE");
+    cluster.kill(primary);
+    cluster.start(primary);
+
+    let ended = Operator::new().run(&format!("resync {replica} --dry-run"));
+
+    assert!(ended.printed.contains("is loading its data"), "{}", ended.printed);
+    assert_eq!(count_keys(&cluster, primary), 200, "{}", ended.printed);
+}
+
 /// Makes the first replica fall back to `SYNC`, with which it acknowledges no writes.
 pub(super) fn fall_back_to_sync(cluster: &Cluster) {
     let primary = cluster.primary(0);
@@ -165,6 +187,36 @@ fn replica_that_uses_sync_is_reset_and_attached_again() {
         assert_eq!(count_keys(&cluster, replica), 20);
         broken.bring_back();
     }
+}
+
+#[test]
+fn interrupted_resync_keeps_its_settings_until_the_way_forward_has_waited_for_the_sync() {
+    skip_without_server!();
+    let cluster = boot(Cluster::of(3, 1));
+    let primary = cluster.primary(0);
+    let replica = cluster.replica(0);
+    let operator = Operator::new();
+    let read_settings = || {
+        [
+            setting(&cluster, primary, "min-replicas-to-write"),
+            setting(&cluster, replica, "replica-serve-stale-data"),
+        ]
+    };
+    write_keys(&cluster, primary, "b", "", 20);
+    fall_back_to_sync(&cluster);
+    set(&cluster, primary, "min-replicas-to-write", "1");
+    set(&cluster, primary, "repl-diskless-sync-delay", "200");
+
+    let running = operator.start(&format!("resync {replica} --yes"));
+    await_that("the replica waits", || cluster.cli(primary, &["INFO"]).contains("state=wait_bgsave"));
+    let printed = running.interrupt("HUP").expect(1, "Interrupted");
+
+    assert_eq!(read_settings(), ["0", "no"]);
+    assert!(printed.contains(&format!("min-replicas-to-write on {primary}")));
+
+    set(&cluster, primary, "repl-diskless-sync-delay", "0");
+    operator.follow_way_forward(&printed);
+    assert_eq!(read_settings(), ["1", "yes"]);
 }
 
 #[test]

@@ -58,12 +58,15 @@ impl Repair {
         Self::Wait,
     ];
 
-    /// Whether the call adds more keys to the first shard than a nearly full node can take.
-    pub(super) fn needs_memory(self) -> bool {
-        matches!(
-            self,
-            Self::RestoreQueue | Self::RestoreQueueOfOldFile | Self::RestoreManyKeys | Self::MoveSlotIn
-        )
+    /// Whether the call adds more keys to this shard than a nearly full node can take.
+    pub(super) fn needs_memory_of(self, shard: usize) -> bool {
+        match self {
+            Self::RestoreQueue | Self::RestoreQueueOfOldFile | Self::RestoreManyKeys | Self::MoveSlotIn => {
+                shard == 0
+            }
+            Self::MoveSlotOut => shard == 1,
+            _ => false,
+        }
     }
 
     /// Creates the situation on the first shard, and returns the arguments of the call.
@@ -123,8 +126,8 @@ impl Repair {
             }
             Self::Set => format!("set slowlog-max-len 256 --seed {node}"),
             Self::Forget => {
-                let ghost = id(cluster, cluster.replica(1));
-                cluster.kill(cluster.replica(1));
+                let ghost = id(cluster, cluster.replica(2));
+                cluster.kill(cluster.replica(2));
                 format!("forget {ghost} --seed {peer}")
             }
             Self::MeetAsReplica => format!("meet {node} {} --as-replica", cluster.add()),
