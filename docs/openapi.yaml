@@ -283,6 +283,7 @@ components:
               signals: { $ref: "#/components/schemas/Signals" }
               ping_p50_seconds: { type: [number, "null"], description: "The median of the PINGs of the last two to four minutes. Null if the node gets none, or does not reply." }
               ping_p99_seconds: { type: [number, "null"] }
+              ping_p99_is_lower_limit: { type: boolean, description: Whether the p99 is above the last bound of the histogram. }
     Usage:
       type: object
       description: "What the whole cluster is used for. Absent before the first poll, and in the list of all clusters."
@@ -300,6 +301,7 @@ components:
               time_ratio: { type: number, description: Share of the time of all these commands. }
               mean_seconds: { type: number }
               p99_seconds: { type: [number, "null"], description: Null without LATENCY HISTOGRAM. }
+              p99_is_lower_limit: { type: boolean, description: Whether the p99 is above the last bound of the histogram. }
         clients:
           type: array
           description: Those with the most connections first; empty without client_stats.

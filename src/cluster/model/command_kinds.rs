@@ -33,8 +33,8 @@ const OVERHEAD: &str = "acl asking backup bgrewriteaof bgsave client cluster com
 const REQUEST_SUBCOMMANDS: &str = "cluster|shards cluster|slots";
 const OVERHEAD_SUBCOMMANDS: &str = "function|dump function|kill function|list function|stats script|kill";
 
-/// Commands that a primary sends to its replicas, in addition to the writes to keys.
-const ALSO_REPLICATED: &str = "exec flushall flushdb function multi script spublish swapdb";
+/// Commands that a primary sends to its replicas, in addition to the writes to keys. `PFCOUNT` is sent when it renews its cached result.
+const ALSO_REPLICATED: &str = "exec flushall flushdb function multi pfcount script spublish swapdb";
 
 /// Requests that write to keys, up to Redis 8.12 and Valkey 9.2. A command stands for all its subcommands.
 const WRITES: &str = "append ardel ardelrange arinsert armset arring arseek arset bitconvert bitfield bitop bitroarop \
@@ -167,7 +167,9 @@ fn remove_subcommand(name: &str) -> &str {
     name.split_once('|').map_or(name, |(command, _)| command)
 }
 
+/// Whether a list has a name. Its case does not matter, because a module can register a command in capitals, such as `VADD`.
 fn is_listed(list: &str, name: &str) -> bool {
+    let name = &name.to_ascii_lowercase();
     let is_edge = |index: Option<usize>| {
         matches!(index.and_then(|index| list.as_bytes().get(index)), None | Some(b' '))
     };
@@ -195,7 +197,7 @@ mod tests {
 
     #[test]
     fn command_can_have_subcommands_that_write_and_others_that_do_not() {
-        for name in ["bless|set", "himport|set", "xgroup|create"] {
+        for name in ["bless|set", "himport|set", "xgroup|create", "VADD"] {
             assert!(is_write(name), "{name}");
         }
         for name in ["bless|get", "bless", "himport|prepare"] {

@@ -90,7 +90,6 @@ fn measure_durations(
     let share = counted.calls as f64 / all_calls as f64;
 
     let mut durations = EMPTY;
-    durations.sum = counted.seconds;
 
     // The running sum is rounded, and not each bucket, so that the rounding errors do not add up.
     let mut scaled_calls = 0.0;
@@ -99,5 +98,8 @@ fn measure_durations(
         scaled_calls += growth as f64 * share;
         durations.add_to_bucket(index, (scaled_calls.round() as u64).saturating_sub(durations.count()));
     }
+
+    // Some calls are in no bucket, such as a `BLPOP` that has timed out on Redis 7.0. Their time would raise the mean of the others.
+    durations.sum = counted.seconds * (durations.count() as f64 / counted.calls as f64).min(1.0);
     durations
 }

@@ -19,8 +19,11 @@ const OTHER: &str = "other";
 const IDLE_TIME: Duration = Duration::from_secs(3600);
 
 /// The longest time for which a new command is exported with no calls. Prometheus sees no increase in the first sample of a series, and would
-/// miss the single call of a rare command.
-const MAX_TIME_AT_ZERO: Duration = Duration::from_secs(20);
+/// miss the single call of a rare command. The durations appear a poll after the calls, and a scrape every 30 s must see their zero, too.
+const MAX_TIME_AT_ZERO: Duration = Duration::from_secs(45);
+
+/// Below that limit, the time at zero is this many periods of the slow polls.
+const PERIODS_AT_ZERO: f64 = 1.5;
 
 #[derive(Clone, Debug, Default)]
 pub struct CommandTotals(BTreeMap<Box<str>, CommandTotal>);
@@ -89,7 +92,7 @@ impl CommandTotals {
             calls: 0,
             durations: None,
             recent: RecentCalls::default(),
-            exported_from: now.plus(period.min(MAX_TIME_AT_ZERO)),
+            exported_from: now.plus(period.mul_f64(PERIODS_AT_ZERO).min(MAX_TIME_AT_ZERO)),
             last_called_at: now,
         });
         total.calls = total.calls.saturating_add(calls);

@@ -6,6 +6,7 @@ use rce_cluster::model::cluster_nodes::{FailureFlag, NodeId, Role};
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::errors::{ErrorCause, QueryError};
 use rce_cluster::model::node_snapshot::{NodeSnapshot, Replication};
+use rce_trackers::histogram::Quantile;
 
 /// Why a known node was not queried in a poll.
 pub(in crate::status) const NOT_QUERIED: &str = "address unknown, or discovered only in this poll";
@@ -39,11 +40,17 @@ pub(in crate::status) struct NodeFacts<'a> {
     pub(in crate::status) signals: Signals,
 }
 
-/// The quantiles of the recent PINGs to a node, in seconds.
+/// The quantiles of the recent PINGs to a node.
 #[derive(Clone, Copy)]
 pub(in crate::status) struct ClientWait {
-    pub(in crate::status) p50: f64,
-    pub(in crate::status) p99: f64,
+    pub(in crate::status) p50: Quantile,
+    pub(in crate::status) p99: Quantile,
+}
+
+/// Formats a quantile with `format_time`, and marks one that is only a lower limit: `over 5 s`.
+pub(in crate::status) fn format_quantile(quantile: Quantile, format_time: fn(f64) -> String) -> String {
+    let time = format_time(quantile.seconds);
+    if quantile.is_lower_limit { format!("over {time}") } else { time }
 }
 
 impl ClientWait {

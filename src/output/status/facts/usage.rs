@@ -2,11 +2,13 @@
 
 use std::cmp::Reverse;
 
+use super::node_facts::format_quantile;
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::command_kinds::format_command;
 use rce_cluster::model::formats::{
     format_bytes, format_rate, format_short_percent, format_short_time, format_with_commas,
 };
+use rce_trackers::histogram::Quantile;
 use rce_trackers::memory::KeyPrefixes;
 
 pub(in crate::status) struct Usage<'a> {
@@ -24,7 +26,7 @@ pub(in crate::status) struct CommandUse<'a> {
     pub(in crate::status) time_ratio: f64,
     pub(in crate::status) mean_seconds: f64,
     /// `None` without the histograms of the servers.
-    pub(in crate::status) p99_seconds: Option<f64>,
+    pub(in crate::status) p99: Option<Quantile>,
 }
 
 pub(in crate::status) struct ClientUse<'a> {
@@ -106,7 +108,7 @@ fn list_commands(result: &PollResult) -> Vec<CommandUse<'_>> {
             calls_per_second: recent.per_second,
             time_ratio: if all_time > 0.0 { recent.time_share / all_time } else { 0.0 },
             mean_seconds: recent.time_share / recent.per_second,
-            p99_seconds: recent.durations.and_then(|durations| durations.estimate_quantile(0.99)),
+            p99: recent.durations.and_then(|durations| durations.estimate_quantile(0.99)),
         });
     }
 
@@ -121,7 +123,7 @@ impl CommandUse<'_> {
             format_rate(self.calls_per_second),
             format_short_percent(self.time_ratio),
             format_short_time(self.mean_seconds),
-            self.p99_seconds.map(format_short_time).unwrap_or_default(),
+            self.p99.map(|p99| format_quantile(p99, format_short_time)).unwrap_or_default(),
         ]
     }
 }

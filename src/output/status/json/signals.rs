@@ -69,7 +69,8 @@ fn usage_to_json(usage: &Usage<'_>) -> Json {
             "calls_per_second": it.calls_per_second,
             "time_ratio": it.time_ratio,
             "mean_seconds": it.mean_seconds,
-            "p99_seconds": it.p99_seconds,
+            "p99_seconds": it.p99.map(|p99| p99.seconds),
+            "p99_is_lower_limit": it.p99.is_some_and(|p99| p99.is_lower_limit),
         })
     });
     let clients = usage
@@ -102,8 +103,9 @@ fn node_to_json(node: &NodeFacts<'_>, view: &ClusterView) -> Json {
     let mut json =
         json!({ "node": &*member.label, "role": member.role.map(Role::as_str), "up": member.is_up() });
     json["signals"] = signals_to_json(&node.signals, view);
-    json["ping_p50_seconds"] = node.wait.map(|wait| wait.p50).into();
-    json["ping_p99_seconds"] = node.wait.map(|wait| wait.p99).into();
+    json["ping_p50_seconds"] = node.wait.map(|wait| wait.p50.seconds).into();
+    json["ping_p99_seconds"] = node.wait.map(|wait| wait.p99.seconds).into();
+    json["ping_p99_is_lower_limit"] = node.wait.is_some_and(|wait| wait.p99.is_lower_limit).into();
     json
 }
 

@@ -9,7 +9,7 @@ use super::headline::render_quantities;
 use super::html::{render_name, render_short_id, render_table_head, truncate};
 use super::signals::{mark_finding, render_value};
 use crate::status::facts::cluster_facts::{ClusterFacts, ShardFacts};
-use crate::status::facts::node_facts::{NOT_QUERIED, NodeFacts};
+use crate::status::facts::node_facts::{NOT_QUERIED, NodeFacts, format_quantile};
 use crate::status::facts::signal_words::{format_key_count, format_memory};
 use crate::status::facts::verdict::Verdict;
 use rce_analysis::poll_result::PollResult;
@@ -181,7 +181,9 @@ fn render_state(facts: &NodeFacts<'_>, has_findings: bool) -> Markup {
 fn render_wait(facts: &NodeFacts<'_>) -> Markup {
     html! {
         @if let Some(wait) = facts.wait {
-            span.quantity { (format_response_time(wait.p50)) "," } " " span.quantity { (format_response_time(wait.p99)) }
+            span.quantity { (format_quantile(wait.p50, format_response_time)) "," }
+            " "
+            span.quantity { (format_quantile(wait.p99, format_response_time)) }
         } @else if !facts.member.is_up() {
             (render_missing(facts))
         }

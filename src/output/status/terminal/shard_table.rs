@@ -10,7 +10,7 @@ use super::lines::join_with_and;
 use super::node_names::{NodeNames, find_sides};
 use super::style::{BOLD, TextOptions, style_of};
 use crate::status::facts::cluster_facts::{ClusterFacts, ShardFacts};
-use crate::status::facts::node_facts::NodeFacts;
+use crate::status::facts::node_facts::{NodeFacts, format_quantile};
 use crate::status::facts::signal_words::{
     format_key_count, format_limit, format_memory, format_signal, format_signal_value,
 };
@@ -289,8 +289,8 @@ impl Cells<'_> {
             Heading::Wait => shard
                 .nodes()
                 .filter_map(|node| Some(node.wait?.p99))
-                .reduce(f64::max)
-                .map(format_response_time),
+                .max_by(|one, other| one.seconds.total_cmp(&other.seconds))
+                .map(|p99| format_quantile(p99, format_response_time)),
             Heading::Fragmentation => self.write_worst_node(shard, Signal::Fragmentation),
             Heading::Gossip => self.write_worst_node(shard, Signal::Gossip),
             Heading::Replicas if named.is_empty() => self.count_replicas(shard),

@@ -28,9 +28,9 @@ fn start() -> (Cluster, Timeline) {
     (cluster, timeline)
 }
 
-/// Polls twice, so that new commands have left 0, and returns the metrics.
+/// Polls three times, so that new commands have left 0, and returns the metrics.
 fn scrape(timeline: &mut Timeline, cluster: &Cluster) -> Samples {
-    samples(&Arc::new(timeline.poll(cluster, 2).0))
+    samples(&Arc::new(timeline.poll(cluster, 3).0))
 }
 
 fn count_calls(timeline: &mut Timeline, cluster: &Cluster, command: &str) -> f64 {
@@ -61,13 +61,24 @@ fn writes_count_on_the_primary_and_reads_everywhere_and_monitoring_nowhere() {
 }
 
 #[test]
+fn writes_with_unusual_names_count_once() {
+    let (mut cluster, mut timeline) = start();
+    for command in ["VADD", "pfcount"] {
+        cluster = with_calls(cluster, &["m1", "r1"], command, 500);
+    }
+
+    assert_eq!(scrape(&mut timeline, &cluster).sum(CALLS, &[]), 1000.0);
+}
+
+#[test]
 fn new_command_begins_at_zero() {
     let (cluster, mut timeline) = start();
     let cluster = with_calls(cluster, &["m2"], "keys", 1);
 
-    let polls = [(); 2].map(|()| samples(&Arc::new(timeline.poll(&cluster, 1).0)).value(CALLS, &[]));
+    // The durations appear a poll after the calls, and need a whole period at zero, too.
+    let polls = [(); 3].map(|()| samples(&Arc::new(timeline.poll(&cluster, 1).0)).value(CALLS, &[]));
 
-    assert_eq!(polls, [0.0, 1.0]);
+    assert_eq!(polls, [0.0, 0.0, 1.0]);
 }
 
 #[test]
@@ -145,4 +156,18 @@ fn histogram_of_a_new_primary_is_scaled_to_the_calls_that_count() {
     let samples = scrape(&mut timeline, &cluster);
     assert_eq!(samples.value(&format!("{DURATIONS}_count"), &[]), 100.0);
     assert_eq!(samples.count_above(DURATIONS, &[], "0.001056"), 10.0);
+}
+
+#[test]
+fn calls_that_are_in_no_bucket_do_not_raise_the_mean() {
+    let (cluster, mut timeline) = start();
+    add_histogram(&mut timeline, &cluster, "m1", &[(16, 10)]);
+    let cluster = with_calls(cluster, &["m1", "r1"], "set", 2000);
+    timeline.poll(&cluster, 1);
+
+    add_histogram(&mut timeline, &cluster, "m1", &[(16, 20)]);
+
+    let samples = scrape(&mut timeline, &cluster);
+    assert_eq!(samples.value(&format!("{DURATIONS}_count"), &[]), 10.0);
+    assert!((samples.value(&format!("{DURATIONS}_sum"), &[]) - 0.000_1).abs() < 1e-9);
 }
