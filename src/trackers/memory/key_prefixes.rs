@@ -79,10 +79,17 @@ impl KeyPrefixTracker {
     }
 
     fn estimate(&self, view: &ClusterView) -> KeyPrefixes {
+        let is_denied = self.rounds.back().is_some_and(|round| round.is_denied);
+
         let mut by_shard = BTreeMap::<&str, Vec<&KeySample>>::new();
         for owner in view.owners() {
-            let samples = self.rounds.iter().filter_map(|round| round.samples.get(&owner.shard));
-            by_shard.insert(&owner.shard, samples.collect());
+            let samples =
+                Vec::from_iter(self.rounds.iter().filter_map(|round| round.samples.get(&owner.shard)));
+            // Without this shard, every total would be too small.
+            if samples.is_empty() && owner.keys() != Some(0) {
+                return KeyPrefixes { is_denied, ..KeyPrefixes::default() };
+            }
+            by_shard.insert(&owner.shard, samples);
         }
 
         let mut estimates = BTreeMap::new();
@@ -97,7 +104,7 @@ impl KeyPrefixTracker {
         KeyPrefixes {
             prefixes: if memory.is_some() { choose_labels(estimates) } else { Vec::new() },
             unexplained_bytes: memory.map(|memory: f64| (memory - explained).max(0.0).round()),
-            is_denied: self.rounds.back().is_some_and(|round| round.is_denied),
+            is_denied,
         }
     }
 }
