@@ -138,8 +138,9 @@ fn add_reads_between_polls(history: &mut History, primary: &Member, calls: u64) 
     for _ in 0..100 {
         sample.add_key(b"cart:1", 100, ":", 100);
     }
-    history
-        .add_key_samples(SampleRound { samples: [(primary.shard.clone(), sample)].into(), is_denied: false });
+    let owners = history.last_view.iter().flat_map(|view| view.owners());
+    let samples = owners.map(|owner| (owner.shard.clone(), sample.clone())).collect();
+    history.add_key_samples(SampleRound { samples, is_denied: false });
 }
 
 /// Lets the probe of one replica fail, and adds a PING.

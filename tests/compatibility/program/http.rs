@@ -83,7 +83,7 @@ fn released_routes_respond_with_the_same_json_keys() {
 }
 
 /// Labels whose values depend on the cluster. All other labels have values that the exporter defines.
-const LABELS_OF_CLUSTERS: [&str; 16] = [
+const LABELS_OF_CLUSTERS: [&str; 19] = [
     "key",
     "group",
     "redis_cluster",
@@ -98,7 +98,10 @@ const LABELS_OF_CLUSTERS: [&str; 16] = [
     "revision",
     "instruction",
     "headline",
+    "finding",
+    "text",
     "first_step",
+    "more_steps",
     "position",
 ];
 

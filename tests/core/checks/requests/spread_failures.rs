@@ -68,7 +68,7 @@ fn finding_lasts_between_the_refusals_and_ends_within_five_minutes_after_the_las
     assert!(polls[due..].iter().all(|checked| checked.findings(CHECK).len() == 1));
     assert_eq!(
         describe(&polls[129]).1,
-        "8 % of the writes on 10.0.0.1:6379 have failed with NOREPLICAS within 5 min. They failed in 5 separate periods. \
+        "8.3 % of the writes on 10.0.0.1:6379 have failed with NOREPLICAS within 5 min. They failed in 5 separate periods. \
          Too few of its replicas are in sync at those times."
     );
     assert!(traffic.poll(&USUAL, 40).is_clear(CHECK));
