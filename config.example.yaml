@@ -117,7 +117,7 @@ defaults:
   # Export the keys and the memory of each key prefix, from samples. Prefixes that many keys have become labels. The command
   # `access` prints the permissions for them. See docs/reference/latency-and-usage.md.
   key_prefixes: false
-  # The text that ends the prefix of a key.
+  # A further text that ends a word in the name of a key. Each character that is no letter or digit does so anyway.
   key_prefix_separator: ":"
   # Also send HOTKEYS GET, so that the check load_imbalanced can name the most used keys of a busy shard. The status page, the
   # JSON API and `check` show the names of these keys. Metrics and logs never contain them. First turn on the detection of hot

@@ -287,7 +287,7 @@ components:
     Usage:
       type: object
       description: "What the whole cluster is used for. Absent before the first poll, and in the list of all clusters."
-      required: [commands, clients, key_prefixes, unexplained_memory_bytes]
+      required: [commands, clients, key_prefixes, unexplained_memory_bytes, unexplained_by_shard]
       properties:
         commands:
           type: array
@@ -314,15 +314,24 @@ components:
               connections: { type: integer }
         key_prefixes:
           type: array
-          description: Estimates, those with the most memory first and other last; empty without key_prefixes.
+          description: Estimates, those with the most memory first and other last; empty without key_prefixes, and while a shard has no sample.
           items:
             type: object
-            required: [prefix, keys, memory_bytes]
+            required: [prefix, keys, memory_bytes, memory_without_ttl_bytes]
             properties:
               prefix: { type: string }
               keys: { type: number }
               memory_bytes: { type: number }
+              memory_without_ttl_bytes: { type: [number, "null"], description: Null if the TTLs cannot be read. }
         unexplained_memory_bytes: { type: [number, "null"], description: The memory of the keys that the samples do not explain. }
+        unexplained_by_shard:
+          type: array
+          items:
+            type: object
+            required: [shard, memory_bytes]
+            properties:
+              shard: { type: string }
+              memory_bytes: { type: number }
     SignalHistory:
       type: object
       description: The worst value of the cluster in each step of the last half hour, oldest first. Absent where `shards` is.

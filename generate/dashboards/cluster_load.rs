@@ -218,7 +218,7 @@ pub(super) fn list_usage() -> Vec<Panel> {
         graph("Memory by key prefix", BYTES)
             .about(
                 "Memory of the keys on all primaries, estimated from samples. *Not explained*: what the \
-                 samples miss, such as rare big keys and hash tables.",
+                 samples miss, such as rare big keys.",
             )
             .series("{{prefix}}", peak("prefix", "@key_prefix_memory_bytes"))
             .series_as(Look::Thin, "not explained", peak(ALL, "@key_prefix_unexplained_memory_bytes"))

@@ -22,11 +22,12 @@ pub const CONFIG_GET_WARNING: &str =
     "+config|get also lets the user read the servers' passwords (requirepass, masterauth)";
 
 /// The ACL rules that samples of keys need. `MEMORY USAGE` needs the permission to read all keys, and with `has_read_patterns` no more than that.
-/// It is the last rule.
+/// It is the last rule. Servers without such patterns have only the commands that all versions have.
 pub fn list_key_sample_rules(has_read_patterns: bool) -> Vec<&'static str> {
     let opt_ins = OptIns { key_prefixes: true, ..OptIns::default() };
     let commands =
         COMMANDS.iter().filter(|row| row.enabled_by.is_some_and(|is_enabled| is_enabled(&opt_ins)));
+    let commands = commands.filter(|row| has_read_patterns || row.since == DEFAULTS.since);
     let all_keys = if has_read_patterns { "%R~*" } else { "~*" };
     commands.map(|row| row.acl_rule).chain([all_keys]).collect()
 }
@@ -310,11 +311,23 @@ define_commands! {
     MemoryUsage {
         name: "memory_usage",
         args: &["MEMORY", "USAGE"],
-        frequency: Frequency::OnDemand { when: "with `key_prefixes`, for each key of a sample" },
+        frequency: Frequency::OnDemand { when: "with `key_prefixes`, for some keys of a sample" },
         enabled_by: Some(|opt_ins| opt_ins.key_prefixes),
         reply_format: ReplyFormat::IntegerOrNil,
         acl_rule: "+memory|usage",
         if_denied: WITHOUT_KEY_SAMPLES,
+    }
+
+    /// When a key expires. Unlike `PTTL`, applications hardly use it, so the calls of exporters can be told from their requests.
+    ExpiryTime {
+        name: "pexpiretime",
+        args: &["PEXPIRETIME"],
+        since: "Redis 7.0, Valkey 7.2",
+        frequency: Frequency::OnDemand { when: "with `key_prefixes`, for some keys of a sample" },
+        enabled_by: Some(|opt_ins| opt_ins.key_prefixes),
+        reply_format: ReplyFormat::Integer,
+        acl_rule: "+pexpiretime",
+        if_denied: "rediscluster_key_prefix_memory_without_ttl_bytes is missing",
     }
 
     /// Names of the users.

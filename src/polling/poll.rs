@@ -19,7 +19,6 @@ mod flood_limit;
 mod further_pings;
 mod host_names;
 mod key_counts;
-mod key_names;
 mod key_samples;
 mod local_commands;
 mod new_addresses;
@@ -63,7 +62,7 @@ use endpoint_names::EndpointNames;
 use host_names::HostNameReader;
 pub use host_names::NameUse;
 use key_counts::KeyCounter;
-use key_samples::KeySampler;
+use key_samples::KeySampleReader;
 use new_addresses::NewAddresses;
 use nodes::Nodes;
 use other_clusters::LastCompleteList;
@@ -124,7 +123,7 @@ pub struct Poller {
     blocked_client_reader: BlockedClientReader,
     slow_log_reader: SlowLogReader,
     client_stats_reader: ClientStatsReader,
-    key_sampler: KeySampler,
+    key_sampler: KeySampleReader,
     problem_log: ProblemLog,
     slot_move_log: SlotMoveLog,
     tls_options: TlsOptions,
@@ -173,7 +172,7 @@ impl Poller {
             blocked_client_reader: BlockedClientReader::default(),
             slow_log_reader: SlowLogReader::default(),
             client_stats_reader: ClientStatsReader::new(poll_settings.slow_interval, poll_settings.interval),
-            key_sampler: KeySampler::default(),
+            key_sampler: KeySampleReader::new(poll_settings.slow_interval),
             problem_log: ProblemLog::default(),
             slot_move_log: SlotMoveLog::default(),
             tls_options: local_commands::list_remote_options(cluster),
@@ -299,11 +298,17 @@ impl Poller {
     async fn query_nodes_and_keys(&mut self, wait: KeyWait) -> Snapshots {
         let (_, mut snapshots) = self.query_cluster().await;
         let Some(view) = &mut snapshots.joined else { return snapshots };
-        let own_reads = &mut self.history.own_reads;
 
-        if self.key_reader.has_keys() || !own_reads.is_unused() {
-            own_reads.remove_from(view, self.history.last_view.as_deref());
+        // The samples come first, because the counters of this poll have their lookups.
+        self.key_sampler.collect_results(&mut self.history);
+        let own_reads = &mut self.history.own_reads;
+        let previous = self.history.last_view.as_deref();
+        if self.key_reader.has_keys() {
+            own_reads.remove_from(view, previous);
+        } else if self.nodes.cluster().opt_ins.key_prefixes || !own_reads.is_unused() {
+            own_reads.remove_earlier_reads_from(view, previous);
         }
+
         if self.key_reader.has_keys() {
             let reads =
                 self.key_reader.read_keys(view, &self.nodes, own_reads, self.schedule.is_slow_poll(), wait);
@@ -329,7 +334,6 @@ impl Poller {
         self.client_list_reader.collect_results(&mut self.history);
         self.blocked_client_reader.collect_results(&mut self.history);
         self.slow_log_reader.collect_results(&mut self.history);
-        self.key_sampler.collect_results(&mut self.history);
         self.endpoint_names.collect_results(&mut self.history.resolved_names);
         self.host_name_reader.collect_results(&mut self.history);
         let result = self.run_checks(snapshots).await;

@@ -7,6 +7,7 @@ pub mod defragmentation;
 mod fullest_slots;
 mod hit_rates;
 mod key_prefixes;
+pub mod key_sampler;
 pub mod resident_growth;
 
 pub(crate) use fullest_slots::FullestSlot;
@@ -14,4 +15,4 @@ pub(super) use fullest_slots::FullestSlotTracker;
 pub use hit_rates::HitRate;
 pub(super) use hit_rates::HitRateTracker;
 pub(super) use key_prefixes::KeyPrefixTracker;
-pub use key_prefixes::{KeyPrefixes, PrefixUsage, SampleRound};
+pub use key_prefixes::{KeyPrefixes, LeadingPrefix, PrefixGrowth, PrefixUsage, SampleDenial, SampleRound};

@@ -1,141 +1,176 @@
-//! A random sample of the keys of one primary, by their prefixes. It keeps no whole name of a key.
+//! What a random sample shows about the keys of one primary, by their prefixes. It keeps no whole name of a key.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::AddAssign;
 
-use super::control_characters::is_misleading;
+use super::key_prefix::{find_parent, list_with_ancestors};
 use super::replying_node::Node;
 use super::replying_node::buffer_kinds::BufferKind;
+use super::server_version::Feature;
+use super::slots::SlotSet;
+use super::time::MonotonicTime;
 
-/// A sample ends with the first `SCAN` that returns fewer keys than this. So the calls of `MEMORY USAGE` show how many calls of `SCAN` came
-/// from exporters.
-pub const MIN_KEYS_PER_SCAN: usize = 50;
+/// The most calls of `SCAN` in a sample. With the calls of `MEMORY USAGE`, it shows how many calls of `SCAN` came from exporters.
+pub const MAX_SCANS: usize = 15;
 
-/// The longest prefix in bytes.
-const LONGEST_PREFIX: usize = 64;
+/// The bytes of each key that `MEMORY USAGE` counts, and `used_memory_dataset` does not: at least the header of its value. Servers with one
+/// hash table for all slots also count its entry in that table.
+const HEADER_BYTES: u64 = 16;
+const HEADER_AND_ENTRY_BYTES: u64 = 40;
 
-/// Some keys of a sample.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct SampledKeys {
-    pub count: u64,
-    pub bytes: u64,
+/// By how much that difference can be larger, depending on the server and on the TTL of the key.
+const UNCERTAIN_BYTES: u64 = 24;
+
+/// The estimates for some keys.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub struct KeyEstimate {
+    pub keys: f64,
+    pub bytes: f64,
+    pub bytes_without_ttl: f64,
+    /// How often a sample has met these keys, which decides how exact the estimates are. Keys that came together, because they share a slot,
+    /// count once.
+    pub draws: f64,
 }
 
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+impl AddAssign for KeyEstimate {
+    fn add_assign(&mut self, other: Self) {
+        self.keys += other.keys;
+        self.bytes += other.bytes;
+        self.bytes_without_ttl += other.bytes_without_ttl;
+        self.draws += other.draws;
+    }
+}
+
+/// Estimates by prefix. Each key counts in one entry only.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct KeysByPrefix(pub BTreeMap<Box<str>, KeyEstimate>);
+
+impl KeysByPrefix {
+    pub fn add(&mut self, prefix: &str, estimate: KeyEstimate) {
+        match self.0.get_mut(prefix) {
+            Some(sum) => *sum += estimate,
+            None => {
+                self.0.insert(prefix.into(), estimate);
+            }
+        }
+    }
+
+    pub fn get(&self, prefix: &str) -> KeyEstimate {
+        self.0.get(prefix).copied().unwrap_or_default()
+    }
+
+    pub fn sum(&self) -> KeyEstimate {
+        let mut sum = KeyEstimate::default();
+        for estimate in self.0.values() {
+            sum += *estimate;
+        }
+        sum
+    }
+
+    /// Adds up all keys that begin with each prefix. So a key counts for its own prefix and for all ancestors.
+    pub fn sum_with_descendants(&self) -> BTreeMap<&str, KeyEstimate> {
+        let mut sums = BTreeMap::<_, KeyEstimate>::new();
+        for (prefix, estimate) in &self.0 {
+            for ancestor in list_with_ancestors(prefix) {
+                *sums.entry(ancestor).or_default() += *estimate;
+            }
+        }
+        sums
+    }
+
+    /// Lets the keys of each prefix that is not kept count for its nearest ancestor that is.
+    #[must_use]
+    pub fn fold(&self, is_kept: impl Fn(&str) -> bool) -> Self {
+        let mut folded = Self::default();
+        for (prefix, estimate) in &self.0 {
+            folded.add(list_with_ancestors(prefix).find(|it| is_kept(it)).unwrap_or_default(), *estimate);
+        }
+        folded
+    }
+
+    /// Lists about `count` prefixes that are largest with their descendants. A prefix that has all keys of its parent does not count, so
+    /// `celery-task-meta` with its two ancestors takes one place.
+    pub fn list_largest(&self, count: usize, measure: impl Fn(&KeyEstimate) -> f64) -> BTreeSet<&str> {
+        let sums = self.sum_with_descendants();
+        let mut ranked = Vec::from_iter(&sums);
+        ranked.sort_by(|(_, one), (_, other)| measure(other).total_cmp(&measure(one)));
+
+        let mut largest = BTreeSet::new();
+        let mut places = count;
+        for (prefix, sum) in ranked {
+            if sums.get(find_parent(prefix)) != Some(sum) {
+                let Some(left) = places.checked_sub(1) else { break };
+                places = left;
+            }
+            largest.insert(*prefix);
+        }
+        largest
+    }
+}
+
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct KeySample {
-    /// The number of keys from which the sample was taken: those of the first database.
+    /// The time of the poll that the sample follows.
+    pub taken_at: MonotonicTime,
+    /// The slots that the node owns.
+    pub slots: SlotSet,
+    /// The number of keys from which the sample is taken: those of the first database.
     pub population: u64,
-    /// The bytes that the node uses for all its keys and their tables.
+    /// The bytes that the node uses for all its keys, without their hash tables.
     pub memory: u64,
-    /// The sampled keys by their prefix; `None` for those without a usable one.
-    pub by_prefix: BTreeMap<Option<Box<str>>, SampledKeys>,
+    /// The most that `MEMORY USAGE` of all keys can add up to.
+    pub max_memory: u64,
+    /// Whether [`KeyEstimate::bytes_without_ttl`] is known.
+    pub knows_ttls: bool,
+    pub by_prefix: KeysByPrefix,
 }
 
 impl KeySample {
     /// Begins an empty sample of a node.
-    pub fn from_node(node: Node<'_>) -> Self {
+    pub fn from_node(node: Node<'_>, taken_at: MonotonicTime) -> Self {
         let first_database = node.snapshot.databases.iter().find(|database| database.number == 0);
+        let population = first_database.map_or(0, |database| database.keys);
+
         let without_keys =
             node.amount("used_memory_startup").saturating_add(node.sum_buffers(&BufferKind::ALL));
+        let with_tables = node.amount("used_memory").saturating_sub(without_keys);
+        let has_slot_tables = node.member.has_feature(Feature::HashTableForEachSlot) == Some(true);
+        let header = if has_slot_tables { HEADER_BYTES } else { HEADER_AND_ENTRY_BYTES };
+        let dataset = node.snapshot.dataset_memory().unwrap_or(with_tables);
+        let measure =
+            |per_key: u64| dataset.saturating_add(population.saturating_mul(per_key)).min(with_tables);
+
         Self {
-            population: first_database.map_or(0, |database| database.keys),
-            memory: node.amount("used_memory").saturating_sub(without_keys),
-            by_prefix: BTreeMap::new(),
+            taken_at,
+            slots: node.member.slots.clone(),
+            population,
+            memory: measure(header),
+            max_memory: measure(header + UNCERTAIN_BYTES),
+            knows_ttls: true,
+            by_prefix: KeysByPrefix::default(),
         }
     }
-
-    /// Adds a key with its bytes to a sample that will have about `size` keys.
-    ///
-    /// A rare big key counts without its bytes. For example, one key of 4 MB in a sample of 1 % would stand for 400 MB. That cannot be true on
-    /// a node with 100 MB.
-    pub fn add_key(&mut self, name: &[u8], bytes: u64, separator: &str, size: u64) {
-        let other_keys = (self.population / size.max(1)).saturating_sub(1);
-        let is_plausible = bytes.saturating_mul(other_keys) <= self.memory;
-
-        let keys = self.by_prefix.entry(find_prefix(name, separator).map(Box::from)).or_default();
-        keys.count += 1;
-        if is_plausible {
-            keys.bytes = keys.bytes.saturating_add(bytes);
-        }
-    }
-
-    pub fn count_keys(&self) -> u64 {
-        self.by_prefix.values().map(|keys| keys.count).sum()
-    }
-}
-
-/// The text before the first separator, or before the second if the name begins with one. `None` if there is none, or if it must not
-/// become a label: it is long, has invisible characters, or may be a mail address.
-fn find_prefix<'a>(name: &'a [u8], separator: &str) -> Option<&'a str> {
-    let mut ends = memchr::memmem::find_iter(name, separator.as_bytes());
-    let end = ends.find(|end| *end > 0)?;
-    let prefix = std::str::from_utf8(&name[..end]).ok()?;
-
-    let is_usable = prefix.len() <= LONGEST_PREFIX && !prefix.contains(|c| c == '@' || is_misleading(c));
-    is_usable.then_some(prefix)
-}
-
-/// Chooses how many keys to take from each slot, so that each key has the same chance. `keys_by_slot` has the number of keys in the slots, and
-/// `random` is between 0 and 1. The sample has `size` keys, or all if there are fewer.
-pub fn spread_over_slots(keys_by_slot: &[(u16, u64)], size: u64, random: f64) -> Vec<(u16, u64)> {
-    let population: f64 = keys_by_slot.iter().map(|(_, keys)| *keys as f64).sum();
-    let chance = (size as f64 / population).min(1.0);
-
-    let mut chosen = Vec::new();
-    let mut expected = random;
-    for (slot, keys) in keys_by_slot {
-        expected += *keys as f64 * chance;
-        if expected >= 1.0 {
-            chosen.push((*slot, expected as u64));
-            expected = expected.fract();
-        }
-    }
-    chosen
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    #[test]
-    fn prefix_is_the_first_part_of_a_name_unless_that_is_private_or_no_text() {
-        for (name, prefix) in [
-            (&b"session:7:cart"[..], Some("session")),
-            (b":1:views", Some(":1")),
-            (b"counter", None),
-            (b"ann@example.com:cart", None),
-            (b"\xff:1", None),
-            (b"a\nb:1", None),
-        ] {
-            assert_eq!(find_prefix(name, ":"), prefix);
+    fn with_keys(keys: &[(&str, f64)]) -> KeysByPrefix {
+        let mut by_prefix = KeysByPrefix::default();
+        for (prefix, keys) in keys {
+            by_prefix.add(prefix, KeyEstimate { keys: *keys, ..KeyEstimate::default() });
         }
-
-        assert_eq!(find_prefix(b"a:b::c", "::"), Some("a:b"));
+        by_prefix
     }
 
     #[test]
-    fn slot_gets_a_part_of_the_sample_that_matches_its_keys() {
-        let mut keys_by_slot = Vec::from_iter((0..1000).map(|slot| (slot, 10)));
-        keys_by_slot.push((1000, 30_000));
+    fn prefixes_beyond_the_largest_count_for_their_parents() {
+        let all = with_keys(&[("a-b-c", 50.0), ("d:e", 30.0), ("d:f", 2.0), ("g", 1.0)]);
 
-        let chosen = spread_over_slots(&keys_by_slot, 100, 0.3);
+        let largest = all.list_largest(3, |it| it.keys);
 
-        assert_eq!(chosen.len(), 26);
-        assert_eq!(chosen.last(), Some(&(1000, 75)));
-    }
-
-    #[test]
-    fn sample_of_a_small_node_has_all_keys() {
-        assert_eq!(spread_over_slots(&[(1, 2), (2, 0), (3, 1)], 100, 0.99), [(1, 2), (3, 1)]);
-        assert_eq!(spread_over_slots(&[(1, 0)], 100, 0.99), []);
-    }
-
-    #[test]
-    fn rare_big_key_counts_without_its_bytes() {
-        let mut sample = KeySample { population: 100_000, memory: 100_000_000, ..KeySample::default() };
-
-        sample.add_key(b"a:1", 4_000_000, ":", 1000);
-        sample.add_key(b"a:2", 8000, ":", 1000);
-
-        assert_eq!(sample.by_prefix[&Some("a".into())], SampledKeys { count: 2, bytes: 8000 });
+        let expected = with_keys(&[("a-b-c", 50.0), ("d:e", 30.0), ("d", 2.0), ("", 1.0)]);
+        assert_eq!(all.fold(|prefix| largest.contains(prefix)), expected);
     }
 }

@@ -4,6 +4,7 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use crate::model::control_characters::replace_control_characters;
+use crate::model::name_ids::cut_before_id;
 
 /// The user or the client name of the connections that have no series of their own.
 pub const OTHER: &str = "other";
@@ -90,28 +91,9 @@ impl<'a> Row<'a> {
     }
 }
 
-/// Replaces the first id in a name, and all that follows it, with `*`. An id is a number, or a word with at least two digits.
+/// Replaces the first id in a name, and all that follows it, with `*`.
 fn remove_ids(name: &str) -> Cow<'_, str> {
-    let mut kept = 0;
-    for part in name.split_inclusive(|character: char| !character.is_ascii_alphanumeric()) {
-        let word = part.trim_end_matches(|character: char| !character.is_ascii_alphanumeric());
-        let digits = word.bytes().filter(u8::is_ascii_digit).count();
-        let is_id = digits >= 2 || (digits == 1 && word.len() == 1);
-        if !is_id {
-            kept += part.len();
-            continue;
-        }
-
-        // `worker12` keeps its letters, unless they may be the beginning of a hexadecimal number.
-        let letters = word.trim_end_matches(|character: char| character.is_ascii_digit());
-        let is_numbered_word = letters.bytes().all(|byte| byte.is_ascii_alphabetic())
-            && !letters.bytes().all(|byte| byte.is_ascii_hexdigit());
-        if is_numbered_word {
-            kept += letters.len();
-        }
-        return format!("{}*", name.get(..kept).unwrap_or_default()).into();
-    }
-    name.into()
+    cut_before_id(name).map_or(name.into(), |kept| format!("{kept}*").into())
 }
 
 fn shorten(text: &str) -> String {
@@ -133,6 +115,8 @@ mod tests {
             ("job:fa0912", "job:*"),
             ("bull:e21haWx9", "bull:*"),
             ("api-7d9f8b6c4-xkqzp", "api-*"),
+            ("agent-xkqzp", "agent-*"),
+            ("ann.lee@example.com", "*"),
             ("550e8400-e29b-41d4-a716-446655440000", "*"),
         ] {
             assert_eq!(remove_ids(name), without_ids);

@@ -8,6 +8,7 @@ pub(super) mod fragmentation_elevated;
 pub(super) mod fragmentation_high;
 mod growth;
 mod host_parts;
+mod key_prefix;
 mod keys_with_ttl;
 mod large_buffers;
 mod large_keys_and_slots;

@@ -22,19 +22,32 @@ pub(super) static METRICS: &[Metric] = &[
     ),
     Metric::gauge(
         "key_prefix_keys",
-        "Keys with each prefix on all primaries, estimated from samples; only with key_prefixes enabled",
-        ClusterBy(&["prefix"], |result, emit| emit_prefixes(result, |usage| usage.keys, emit)),
+        "Keys with each prefix on all primaries, estimated from samples; only with key_prefixes enabled, and while each shard has a sample",
+        ClusterBy(&["prefix"], |result, emit| emit_prefixes(result, |usage| Some(usage.keys), emit)),
     ),
     Metric::gauge(
         "key_prefix_memory_bytes",
         "Memory of these keys, estimated from samples; only with key_prefixes enabled (MEMORY USAGE)",
-        ClusterBy(&["prefix"], |result, emit| emit_prefixes(result, |usage| usage.bytes, emit)),
+        ClusterBy(&["prefix"], |result, emit| emit_prefixes(result, |usage| Some(usage.bytes), emit)),
+    ),
+    Metric::gauge(
+        "key_prefix_memory_without_ttl_bytes",
+        "Memory of those of these keys that have no TTL, estimated from samples; only with key_prefixes enabled (PEXPIRETIME)",
+        ClusterBy(&["prefix"], |result, emit| emit_prefixes(result, |usage| usage.bytes_without_ttl, emit)),
     ),
     Metric::gauge(
         "key_prefix_unexplained_memory_bytes",
-        "Memory of the keys on all primaries that the samples do not explain, such as rare big keys and hash tables; only with key_prefixes \
-         enabled",
-        Cluster(|result| Some(result.history.key_prefixes.unexplained_bytes?.into())),
+        "Memory of the keys on all primaries that the samples do not explain, such as rare big keys; only with key_prefixes enabled",
+        Cluster(|result| Some(result.history.key_prefixes.sum_unexplained_bytes()?.into())),
+    ),
+    Metric::gauge(
+        "shard_unexplained_memory_bytes",
+        "The part of that unexplained memory that is on each shard; only with key_prefixes enabled",
+        ClusterBy(&["redis_shard"], |result, emit| {
+            for (shard, bytes) in &result.history.key_prefixes.unexplained_bytes {
+                emit(&[("redis_shard", shard)], (*bytes).into());
+            }
+        }),
     ),
 ];
 
@@ -46,8 +59,10 @@ fn emit_clients(result: &PollResult, read: fn(&ClientGroup) -> Option<u64>, emit
     }
 }
 
-fn emit_prefixes(result: &PollResult, read: fn(&PrefixUsage) -> f64, emit: &mut EmitSample<'_>) {
+fn emit_prefixes(result: &PollResult, read: fn(&PrefixUsage) -> Option<f64>, emit: &mut EmitSample<'_>) {
     for usage in &result.history.key_prefixes.prefixes {
-        emit(&[("prefix", &usage.prefix)], read(usage).into());
+        if let Some(value) = read(usage) {
+            emit(&[("prefix", &usage.prefix)], value.into());
+        }
     }
 }

@@ -8,6 +8,7 @@ pub(super) mod impact;
 pub(super) mod node_facts;
 pub(super) mod open_migrations;
 pub(super) mod paths;
+mod prefix_rows;
 pub(super) mod problems;
 pub(super) mod seeds;
 pub(super) mod shard_row;

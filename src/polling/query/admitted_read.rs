@@ -107,7 +107,7 @@ impl AdmittedRead {
     pub(crate) async fn count_keys(&mut self, slots: &[u16]) -> Result<KeyCount, KeyCountError> {
         let count = self.exchange(Commands::KeyCount(slots), 0).await?.key_count();
         if let Err(uncounted) = &count {
-            self.record_failure(ReadFailure::from_error(&uncounted.error));
+            self.record_failure(self.kind, ReadFailure::from_error(&uncounted.error));
         }
         count
     }
@@ -177,7 +177,8 @@ impl AdmittedRead {
             let failure = ReadFailure::from_error(&QueryError::from_error_reply(code, text));
 
             if self.kind.find_regular_command().is_none() {
-                self.record_failure(failure);
+                let kind = if reply.command == CommandId::ExpiryTime { ReadKind::KeyTtls } else { self.kind };
+                self.record_failure(kind, failure);
             } else if let Some(connection) = &mut self.node.lock().connection {
                 connection.last_replies.record_refusal(reply);
             }
@@ -186,9 +187,9 @@ impl AdmittedRead {
         Ok(())
     }
 
-    fn record_failure(&self, failure: ReadFailure) {
+    fn record_failure(&self, kind: ReadKind, failure: ReadFailure) {
         if failure.is_refusal() {
-            self.node.lock().read_pauses.add_refusal(self.kind, failure, now());
+            self.node.lock().read_pauses.add_refusal(kind, failure, now());
         }
     }
 }

@@ -24,6 +24,8 @@ pub(crate) enum ReadKind {
     /// The list of the normal clients, to find those that are paused or redirected.
     NormalClients,
     KeySample,
+    /// The TTLs of a sample. They are read with the sample, which goes on without them after a refusal.
+    KeyTtls,
     WatchedKeys,
 }
 
@@ -62,7 +64,8 @@ impl ReadPauses {
 
     /// Pauses a read that the node has refused, because the node logs each refusal.
     pub(super) fn add_refusal(&mut self, kind: ReadKind, failure: ReadFailure, now: MonotonicTime) {
-        let pause = if kind == ReadKind::KeySample { RETRY_KEY_SAMPLES } else { RETRY_AFTER_REFUSAL };
+        let is_of_sample = matches!(kind, ReadKind::KeySample | ReadKind::KeyTtls);
+        let pause = if is_of_sample { RETRY_KEY_SAMPLES } else { RETRY_AFTER_REFUSAL };
         self.replace(ReadPause { kind, failure, until: now.plus(pause) });
     }
 

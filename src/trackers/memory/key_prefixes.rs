@@ -1,25 +1,34 @@
 //! Estimates the keys and the memory of each prefix in the whole cluster, from the last samples of each shard.
+//!
+//! Each sample is an estimate by itself. Earlier samples only make the newest one more exact, and only while they agree with it. The figures
+//! of the cluster exist only while the samples cover all slots, because a sum without one shard would be false.
+
+mod growth;
+mod labels;
+mod shard_samples;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
-use crate::recent::Recent;
+use super::key_sampler::SampleResult;
+use growth::PrefixHistory;
+use labels::Labels;
 use rce_cluster::model::cluster_view::ClusterView;
-use rce_cluster::model::key_sample::KeySample;
+use rce_cluster::model::key_sample::{KeyEstimate, KeySample, KeysByPrefix};
+use rce_cluster::model::read_failure::ReadFailure;
+use rce_cluster::model::slots::SlotSet;
+use shard_samples::combine_samples;
 
-/// The estimates use the samples of this many rounds.
+pub use growth::{LeadingPrefix, PrefixGrowth};
+
+/// The estimates use the samples of at most this many rounds.
 const ROUNDS: usize = 4;
 
-/// A prefix gets a label only if about this many keys have it. So the id of a single person gets none.
-const MIN_KEYS: f64 = 100.0;
+/// A sample is dropped at this age, or after two slow intervals if they are longer.
+const MAX_AGE: Duration = Duration::from_secs(120);
 
-/// A prefix gets a label only if this many different keys with it were seen. In a large cluster, a single sampled key stands for thousands.
-const MIN_SEEN_KEYS: u64 = 10;
-
-/// The most prefixes with a label.
-const MAX_PREFIXES: usize = 50;
-
-/// The name for the keys whose prefix has no label.
+/// The name for the keys of which no prefix has a label.
 const OTHER: &str = "other";
 
 /// The result of sampling all primaries once.
@@ -27,18 +36,53 @@ const OTHER: &str = "other";
 pub struct SampleRound {
     /// The sample of each shard whose primary has replied.
     pub samples: BTreeMap<Arc<str>, KeySample>,
-    /// Whether a primary has refused a command for a missing permission.
-    pub is_denied: bool,
+    /// The time until the next round.
+    pub interval: Duration,
+    pub denial: Option<SampleDenial>,
+}
+
+impl SampleRound {
+    pub fn add_result(&mut self, shard: Arc<str>, result: SampleResult) {
+        if result.ttl_failure == Some(ReadFailure::Denied) {
+            self.denial.get_or_insert(SampleDenial::Ttls);
+        }
+
+        match result.sample {
+            Ok(sample) => {
+                self.samples.insert(shard, sample);
+            }
+            Err(ReadFailure::Denied) => self.denial = Some(SampleDenial::Samples),
+            Err(_) => {}
+        }
+    }
+}
+
+/// What a primary has refused for a missing permission.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum SampleDenial {
+    Ttls,
+    Samples,
 }
 
 #[derive(Clone, Debug, Default)]
 pub struct KeyPrefixes {
-    /// The prefixes with the most memory first, and then `other`. Empty without samples.
+    /// The prefixes with the most memory first, and then `other`. Empty unless all shards have a sample.
     pub prefixes: Vec<PrefixUsage>,
-    /// The memory of the keys that is in no prefix; `None` without samples.
-    pub unexplained_bytes: Option<f64>,
-    /// Whether the last round has lacked a permission.
-    pub is_denied: bool,
+    /// The memory of each shard's keys that is in no prefix. Empty unless all shards have a sample.
+    pub unexplained_bytes: BTreeMap<Arc<str>, f64>,
+    /// The shards without a recent sample. Empty before the first round.
+    pub unsampled_shards: Vec<Arc<str>>,
+    /// The prefix that explains the memory of each shard, from a recent sample of that shard.
+    pub leading: BTreeMap<Arc<str>, LeadingPrefix>,
+    /// The permission that the last round has lacked.
+    pub denial: Option<SampleDenial>,
+}
+
+impl KeyPrefixes {
+    /// The unexplained memory of all shards; `None` unless all shards have a sample.
+    pub fn sum_unexplained_bytes(&self) -> Option<f64> {
+        self.unexplained_bytes.values().copied().reduce(|sum, bytes| sum + bytes)
+    }
 }
 
 #[derive(Clone, Debug, Default)]
@@ -46,119 +90,131 @@ pub struct PrefixUsage {
     pub prefix: String,
     pub keys: f64,
     pub bytes: f64,
+    /// `None` if the TTLs could not be read.
+    pub bytes_without_ttl: Option<f64>,
 }
 
-/// What the samples show about one prefix.
-#[derive(Clone, Copy, Default)]
-struct Estimate {
-    keys: f64,
-    bytes: f64,
-    /// A lower limit of the different keys that were seen. Two samples of one shard can have the same keys.
-    seen_keys: u64,
+#[derive(Clone, Debug, Default)]
+struct SampledShard {
+    /// The oldest first.
+    samples: Vec<KeySample>,
+    history: PrefixHistory,
 }
 
 #[derive(Clone, Debug, Default)]
 pub struct KeyPrefixTracker {
-    rounds: Recent<SampleRound>,
+    shards: BTreeMap<Arc<str>, SampledShard>,
+    labels: Labels,
+    max_age: Duration,
+    denial: Option<SampleDenial>,
     has_new_round: bool,
     estimates: Arc<KeyPrefixes>,
 }
 
 impl KeyPrefixTracker {
     pub fn add_round(&mut self, round: SampleRound) {
-        self.rounds.push_limited(round, ROUNDS);
+        for (shard, sample) in round.samples {
+            let samples = &mut self.shards.entry(shard).or_default().samples;
+            if samples.len() == ROUNDS {
+                samples.remove(0);
+            }
+            samples.push(sample);
+        }
+
+        self.max_age = MAX_AGE.max(round.interval.saturating_mul(2));
+        self.denial = round.denial;
         self.has_new_round = true;
     }
 
     pub(crate) fn update(&mut self, view: &ClusterView) -> Arc<KeyPrefixes> {
-        let has_new_round = std::mem::take(&mut self.has_new_round);
-        if has_new_round {
+        let mut has_changed = std::mem::take(&mut self.has_new_round);
+        for shard in self.shards.values_mut() {
+            let count = shard.samples.len();
+            shard.samples.retain(|sample| view.polled_at.duration_since(sample.taken_at) < self.max_age);
+            has_changed |= shard.samples.len() < count;
+        }
+
+        if has_changed {
             self.estimates = Arc::new(self.estimate(view));
         }
         Arc::clone(&self.estimates)
     }
 
-    fn estimate(&self, view: &ClusterView) -> KeyPrefixes {
-        let is_denied = self.rounds.back().is_some_and(|round| round.is_denied);
-
-        let mut by_shard = BTreeMap::<&str, Vec<&KeySample>>::new();
+    fn estimate(&mut self, view: &ClusterView) -> KeyPrefixes {
+        let mut estimates = KeyPrefixes { denial: self.denial, ..KeyPrefixes::default() };
+        let mut earlier = std::mem::take(&mut self.shards);
+        let mut samples = BTreeMap::new();
         for owner in view.owners() {
-            let samples =
-                Vec::from_iter(self.rounds.iter().filter_map(|round| round.samples.get(&owner.shard)));
-            // Without this shard, every total would be too small.
-            if samples.is_empty() && owner.keys() != Some(0) {
-                return KeyPrefixes { is_denied, ..KeyPrefixes::default() };
+            if self.shards.contains_key(&owner.shard) {
+                continue;
             }
-            by_shard.insert(&owner.shard, samples);
+
+            let shard = earlier.remove(&owner.shard).unwrap_or_default();
+            match combine_samples(&shard.samples) {
+                Some(sample) => {
+                    samples.insert(Arc::clone(&owner.shard), sample);
+                }
+                None => estimates.unsampled_shards.push(Arc::clone(&owner.shard)),
+            }
+            self.shards.insert(Arc::clone(&owner.shard), shard);
         }
 
-        let mut estimates = BTreeMap::new();
-        let mut memory = None;
-        for samples in by_shard.values() {
-            let Some(newest) = samples.last() else { continue };
-            *memory.get_or_insert(0.0) += newest.memory as f64;
-            add_shard(&mut estimates, samples, newest.population);
+        let all = self.labels.update(&Vec::from_iter(samples.values()), view.polled_at);
+        for (name, shard) in &mut self.shards {
+            let Some(sample) = samples.get(name) else { continue };
+            shard.history.add(sample);
+            if let Some(leading) = shard.history.find_leading(sample, &self.labels) {
+                estimates.leading.insert(Arc::clone(name), leading);
+            }
         }
 
-        let explained: f64 = estimates.values().map(|estimate| estimate.bytes).sum();
-        KeyPrefixes {
-            prefixes: if memory.is_some() { choose_labels(estimates) } else { Vec::new() },
-            unexplained_bytes: memory.map(|memory: f64| (memory - explained).max(0.0).round()),
-            is_denied,
+        if cover_all_slots(&samples, view) {
+            estimates.prefixes = list_usage(&all, samples.values().all(|sample| sample.knows_ttls));
+            for (shard, sample) in samples {
+                let unexplained = sample.memory as f64 - sample.by_prefix.sum().bytes;
+                estimates.unexplained_bytes.insert(shard, unexplained.max(0.0).round());
+            }
         }
+        estimates
     }
 }
 
-/// Adds the samples of a shard that now has this `population` of keys.
-fn add_shard<'a>(
-    estimates: &mut BTreeMap<Option<&'a str>, Estimate>,
-    samples: &[&'a KeySample],
-    population: u64,
-) {
-    let sampled: u64 = samples.iter().map(|sample| sample.count_keys()).sum();
-    let weight = population as f64 / sampled as f64;
-
-    let mut most_seen = BTreeMap::<_, u64>::new();
-    for (prefix, keys) in samples.iter().flat_map(|sample| &sample.by_prefix) {
-        let estimate = estimates.entry(prefix.as_deref()).or_default();
-        estimate.keys += keys.count as f64 * weight;
-        estimate.bytes += keys.bytes as f64 * weight;
-
-        let seen = most_seen.entry(prefix.as_deref()).or_default();
-        *seen = keys.count.max(*seen);
-    }
-
-    for (prefix, seen) in most_seen {
-        estimates.entry(prefix).or_default().seen_keys += seen;
-    }
+/// Whether each slot that has an owner is in exactly one sample. If slots have moved since an older sample, their keys would be
+/// missing, or count twice.
+fn cover_all_slots(samples: &BTreeMap<Arc<str>, KeySample>, view: &ClusterView) -> bool {
+    let sampled = SlotSet::union_of(samples.values().map(|sample| &sample.slots));
+    let count: u32 = samples.values().map(|sample| sample.slots.len()).sum();
+    !samples.is_empty() && count == sampled.len() && view.owners().all(|it| it.slots.is_subset(&sampled))
 }
 
-/// Lists the prefixes that get a label, followed by the sum of all others.
-fn choose_labels(estimates: BTreeMap<Option<&str>, Estimate>) -> Vec<PrefixUsage> {
-    let mut estimates = Vec::from_iter(estimates);
-    estimates.sort_by(|(_, one), (_, other)| other.bytes.total_cmp(&one.bytes));
-
+/// Lists the prefixes that have a label, followed by the sum of all others.
+fn list_usage(labelled: &KeysByPrefix, knows_ttls: bool) -> Vec<PrefixUsage> {
     let mut prefixes = Vec::new();
-    let mut rest = Estimate::default();
-    for (prefix, estimate) in estimates {
-        let is_common = estimate.keys.round() >= MIN_KEYS && estimate.seen_keys >= MIN_SEEN_KEYS;
-        match prefix {
-            Some(prefix) if is_common && prefix != OTHER && prefixes.len() < MAX_PREFIXES => {
-                prefixes.push(estimate.to_usage(prefix));
-            }
-            _ => {
-                rest.keys += estimate.keys;
-                rest.bytes += estimate.bytes;
-            }
+    let mut rest = KeyEstimate::default();
+    for (prefix, estimate) in &labelled.0 {
+        if is_label(prefix) {
+            prefixes.push(PrefixUsage::new(prefix, *estimate, knows_ttls));
+        } else {
+            rest += *estimate;
         }
     }
 
-    prefixes.push(rest.to_usage(OTHER));
+    prefixes.sort_by(|one, other| other.bytes.total_cmp(&one.bytes));
+    prefixes.push(PrefixUsage::new(OTHER, rest, knows_ttls));
     prefixes
 }
 
-impl Estimate {
-    fn to_usage(self, prefix: &str) -> PrefixUsage {
-        PrefixUsage { prefix: prefix.to_owned(), keys: self.keys.round(), bytes: self.bytes.round() }
+fn is_label(prefix: &str) -> bool {
+    !prefix.is_empty() && prefix != OTHER
+}
+
+impl PrefixUsage {
+    fn new(prefix: &str, estimate: KeyEstimate, knows_ttls: bool) -> Self {
+        Self {
+            prefix: prefix.to_owned(),
+            keys: estimate.keys.round(),
+            bytes: estimate.bytes.round(),
+            bytes_without_ttl: knows_ttls.then(|| estimate.bytes_without_ttl.round()),
+        }
     }
 }

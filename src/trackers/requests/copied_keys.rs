@@ -2,14 +2,17 @@
 //!
 //! `DUMP` and `RESTORE` never count as requests. But such a tool also sends lookups such as `PTTL` and `EXISTS`, which applications use,
 //! too. So one call of each lookup is subtracted for each copied key, and the remaining calls count as requests.
-//! In the same way, `MEMORY USAGE` shows the calls of `SCAN` with which any exporter has sampled keys.
+//! In the same way, `MEMORY USAGE` shows the calls of `SCAN` and `PEXPIRETIME` with which any exporter has sampled keys.
 
 use super::calls::Calls;
 use super::reading::Growth;
-use rce_cluster::model::key_sample::MIN_KEYS_PER_SCAN;
+use rce_cluster::model::key_sample::MAX_SCANS;
 
 /// The commands that copy a key, each with the lookups that a tool sends for that key.
 const LOOKUPS: [(&str, &[&str]); 2] = [("dump", &["scan", "pttl", "pexpiretime"]), ("restore", &["exists"])];
+
+/// About the fewest keys that a sample with all its calls of `SCAN` measures.
+const MEASURED_KEYS_PER_SAMPLE: f64 = 300.0;
 
 /// Counts the copies of keys that the server has refused or redirected.
 pub(super) fn count_rejected_copies(growth: &Growth<'_>) -> f64 {
@@ -26,8 +29,13 @@ pub(super) fn remove_lookups_of_tools(commands: &mut [Calls<'_>]) {
 
     // Redis 6.2 has one line for all subcommands.
     let measured_keys = count_calls(commands, &["memory|usage", "memory"]);
-    if measured_keys > 0.0 {
-        remove_calls(commands, &["scan"], (measured_keys / MIN_KEYS_PER_SCAN as f64).floor() + 1.0);
+    let samples = (measured_keys / MEASURED_KEYS_PER_SAMPLE).ceil();
+    remove_calls(commands, &["scan"], measured_keys.min(samples * MAX_SCANS as f64));
+    remove_calls(commands, &["pexpiretime"], measured_keys);
+
+    // A user without the permission has one such call rejected in a sample.
+    for calls in commands.iter_mut().filter(|calls| &**calls.name == "pexpiretime") {
+        calls.rejected -= calls.rejected.min(samples);
     }
 }
 

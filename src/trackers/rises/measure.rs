@@ -142,8 +142,13 @@ fn find_key_command(sample: &Sample) -> Option<KeyCommand> {
 /// commands of exporters fewer than 10 calls per second.
 fn may_be_own(name: &str, calls: f32) -> bool {
     let is_same = |args: &[&str]| name.split('|').zip(args).all(|(word, arg)| word.eq_ignore_ascii_case(arg));
-    [CommandId::CountKeysInSlot, CommandId::DbSize, CommandId::KeysInSlot, CommandId::MemoryUsage]
-        .iter()
-        .any(|id| is_same(id.definition().args))
+    let unlimited = [
+        CommandId::CountKeysInSlot,
+        CommandId::DbSize,
+        CommandId::KeysInSlot,
+        CommandId::MemoryUsage,
+        CommandId::ExpiryTime,
+    ];
+    unlimited.iter().any(|id| is_same(id.definition().args))
         || (calls < ITEMS.floor && COMMANDS.iter().any(|command| is_same(command.args)))
 }

@@ -1,4 +1,4 @@
-//! Takes the exporter's reads of watched keys out of the hits, misses and errors that a node reports.
+//! Takes the exporter's reads of watched and sampled keys out of the hits, misses and errors that a node reports.
 //!
 //! A server counts them like those of an application. They are removed from the snapshot before anything reads it, so all trackers,
 //! checks and metrics see only the rest. Example: if `keyspace_misses` has grown by 25, and the exporter has found 20 keys missing
@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use super::key_tracker::NO_TYPE;
 use crate::counters::{Process, Totals};
+use crate::memory::key_sampler::KeyLookups;
 use crate::per_node::PerNode;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
@@ -40,6 +41,8 @@ const ERRORS_OF_READS: [&str; 3] = ["ERR", "NOGROUP", "WRONGTYPE"];
 #[derive(Clone, Debug, Default)]
 pub struct OwnReadCounter {
     nodes: PerNode<NodeReads>,
+    /// Whether keys have been watched. Samples of keys add only to the hits and the misses.
+    has_watched_keys: bool,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -79,7 +82,7 @@ impl OwnShare {
 }
 
 impl OwnReadCounter {
-    /// Whether no key has been watched since the exporter started.
+    /// Whether no key has been watched or sampled since the exporter started.
     pub fn is_unused(&self) -> bool {
         self.nodes.is_empty()
     }
@@ -126,8 +129,21 @@ impl OwnReadCounter {
         }
     }
 
+    /// Counts the lookups of a sample of keys.
+    pub fn add_lookups(&mut self, node: NodeId, lookups: KeyLookups) {
+        let Some(node) = self.nodes.get_mut(&node) else { return };
+        node.shares.entry(HITS.to_owned()).or_default().added += lookups.hits;
+        node.shares.entry(MISSES.to_owned()).or_default().added += lookups.misses;
+    }
+
     /// Subtracts the exporter's reads from the counters in the snapshots of a new `view`. `previous` is the view of the poll before.
     pub fn remove_from(&mut self, view: &mut ClusterView, previous: Option<&ClusterView>) {
+        self.has_watched_keys = true;
+        self.remove_earlier_reads_from(view, previous);
+    }
+
+    /// As [`Self::remove_from`], for a poll that watches no keys.
+    pub fn remove_earlier_reads_from(&mut self, view: &mut ClusterView, previous: Option<&ClusterView>) {
         self.nodes.forget_departed(view);
 
         for member in &mut view.members {
@@ -138,7 +154,14 @@ impl OwnReadCounter {
                 let earlier = previous.and_then(|previous| previous.member(member.id));
                 NodeReads::new(snapshot, earlier.and_then(Member::info).is_some())
             });
-            node.remove_from(Arc::make_mut(snapshot), &info);
+            let snapshot = Arc::make_mut(snapshot);
+            node.remove_from(snapshot, &info);
+            if self.has_watched_keys {
+                snapshot.own_reads = Some(node.calls);
+                snapshot.earlier_errors.clone_from(&node.earlier_errors);
+            } else {
+                node.earlier_errors = None;
+            }
         }
     }
 }
@@ -208,8 +231,6 @@ impl NodeReads {
             }
         }
 
-        snapshot.own_reads = Some(self.calls);
-        snapshot.earlier_errors.clone_from(&self.earlier_errors);
         if !values.is_empty() {
             let info = info.with_values(&values);
             snapshot.error_counts = ErrorCounts::from_info(&info);

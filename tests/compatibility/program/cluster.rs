@@ -10,11 +10,12 @@ use rce_cluster::model::address::Address;
 use rce_cluster::model::cluster_nodes::FailureFlag;
 use rce_cluster::model::cluster_view::Member;
 use rce_cluster::model::errors::{ErrorCause, QueryError};
-use rce_cluster::model::key_sample::KeySample;
+use rce_cluster::model::key_sample::{KeyEstimate, KeySample};
 use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::node_snapshot::new_connections::ConnectionProbe;
 use rce_cluster::model::reply::Reply;
 use rce_cluster::model::service::Service;
+use rce_cluster::model::slots::SlotSet;
 use rce_cluster::model::watched_keys::{ConsumerGroup, KeyContents, OverdueJobs, StreamGroups, WatchedKey};
 use rce_cluster::parse::client_names::parse_client_names;
 use rce_cluster::parse::latency_histogram::{Bucket, CommandHistogram};
@@ -134,13 +135,14 @@ fn add_reads_between_polls(history: &mut History, primary: &Member, calls: u64) 
     let clients = format!("id=1 name=shop flags=N user=default tot-cmds={calls}\n");
     history.add_client_list(primary.id, parse_client_names(clients.as_bytes()));
 
-    let mut sample = KeySample { population: 1000, memory: 200_000, ..KeySample::default() };
-    for _ in 0..100 {
-        sample.add_key(b"cart:1", 100, ":", 100);
-    }
-    let owners = history.last_view.iter().flat_map(|view| view.owners());
-    let samples = owners.map(|owner| (owner.shard.clone(), sample.clone())).collect();
-    history.add_key_samples(SampleRound { samples, is_denied: false });
+    let taken_at = history.last_view.as_ref().map(|view| view.polled_at).unwrap_or_default();
+    let slots = SlotSet::all();
+    let mut sample = KeySample { taken_at, slots, memory: 200_000, knows_ttls: true, ..KeySample::default() };
+    sample
+        .by_prefix
+        .add("cart", KeyEstimate { keys: 1000.0, bytes: 1e5, bytes_without_ttl: 1e5, draws: 100.0 });
+    let samples = [(primary.shard.clone(), sample)].into();
+    history.add_key_samples(SampleRound { samples, ..SampleRound::default() });
 }
 
 /// Lets the probe of one replica fail, and adds a PING.

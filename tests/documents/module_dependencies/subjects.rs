@@ -195,7 +195,7 @@ const DIRECT_FIELDS: &[&str] = &[
     "new_connections",
     // Dropped when the number of keys has changed. Without it, no slot is named and no plan is recommended.
     "fullest_slots",
-    // From the last round of samples. Without it, only a note about permissions is missing.
+    // From samples, which the tracker drops when they are old. Without it, no prefix is named, and a note about permissions is missing.
     "key_prefixes",
 ];
 

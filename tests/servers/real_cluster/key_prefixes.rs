@@ -11,6 +11,8 @@ use common::samples::Samples;
 
 const KEYS: &str = "rediscluster_key_prefix_keys";
 const BYTES: &str = "rediscluster_key_prefix_memory_bytes";
+const WITHOUT_TTL: &str = "rediscluster_key_prefix_memory_without_ttl_bytes";
+const UNEXPLAINED: &str = "rediscluster_key_prefix_unexplained_memory_bytes";
 const ENABLED: &str = "key_prefixes: true";
 
 /// Runs a test with a cluster of one node of each kind of server.
@@ -25,6 +27,12 @@ fn with_each_server(test: fn(&Cluster, &str)) {
 fn populate(cluster: &Cluster, start: &str, keys: u32, bytes: u32) {
     let words = ["DEBUG", "POPULATE", &keys.to_string(), start, &bytes.to_string()];
     assert_eq!(cluster.cli(cluster.primary(0), &words), "OK");
+}
+
+/// Writes sessions of which each has a TTL.
+fn write_sessions(cluster: &Cluster, keys: u32) {
+    let script = "for i = 1, ARGV[1] do redis.call('SET', 'session:{a}' .. i, i, 'EX', 3600) end";
+    cluster.cli(cluster.primary(0), &["EVAL", script, "1", "{a}", &keys.to_string()]);
 }
 
 fn await_all_rounds(exporter: &Exporter) -> Samples {
@@ -60,7 +68,7 @@ fn estimates_are_near_the_truth_also_for_a_hash_tag_and_name_no_person() {
                 );
             }
         }
-        assert!(samples.value("rediscluster_key_prefix_unexplained_memory_bytes", &[]) > 25e6);
+        assert!(samples.value(UNEXPLAINED, &[]) > 25e6);
     });
 }
 
@@ -96,6 +104,56 @@ fn samples_change_no_idle_time_and_are_no_hits_and_no_requests() {
         assert_eq!(samples.kind("rediscluster_command_calls_total"), None);
         let idle_seconds: u32 = cluster.cli(node, &["OBJECT", "IDLETIME", "session:7"]).parse().unwrap();
         assert!(idle_seconds >= 4, "{idle_seconds}");
+    });
+}
+
+#[test]
+fn memory_without_ttl_is_read_without_hits_and_requests() {
+    with_each_server(|cluster, node| {
+        populate(cluster, "cart", 500, 10);
+        write_sessions(cluster, 500);
+
+        let samples = await_all_rounds(&start_exact_exporter(node, ENABLED));
+
+        let carts = [("prefix", "cart")];
+        assert_eq!(samples.value(WITHOUT_TTL, &carts), samples.value(BYTES, &carts));
+        assert_eq!(samples.value(WITHOUT_TTL, &[("prefix", "session")]), 0.0);
+        for name in ["requests", "keyspace_hits", "keyspace_misses"] {
+            assert_eq!(samples.value(&format!("rediscluster_node_{name}_total"), &[]), 0.0, "{name}");
+        }
+    });
+}
+
+#[test]
+fn hash_tables_are_not_unexplained() {
+    with_each_server(|cluster, node| {
+        populate(cluster, "cart", 140_000, 10);
+
+        let samples = await_all_rounds(&start_exact_exporter(node, ENABLED));
+
+        let unexplained = samples.value(UNEXPLAINED, &[]);
+        assert!(unexplained < 1.5e6, "{unexplained}");
+    });
+}
+
+#[test]
+fn user_without_the_permission_for_ttls_lacks_only_their_metric() {
+    with_each_server(|cluster, node| {
+        populate(cluster, "cart", 500, 10);
+        write_sessions(cluster, 500);
+        create_user(cluster, true);
+        cluster.cli(
+            node,
+            &["ACL", "SETUSER", "monitor", "+scan", "+cluster|getkeysinslot", "+memory|usage", "%R~*"],
+        );
+
+        let samples = await_all_rounds(&start_exact_exporter(&seed(cluster), ENABLED));
+
+        assert!(samples.value(KEYS, &[("prefix", "session")]) > 400.0);
+        assert_eq!(samples.kind(WITHOUT_TTL), None);
+        assert_eq!(samples.value("rediscluster_node_requests_failed_total", &[]), 0.0);
+        let line = field(&cluster.cli(node, &["INFO", "commandstats"]), "cmdstat_pexpiretime").unwrap();
+        assert!(line.contains("rejected_calls=1,"), "{line}");
     });
 }
 

@@ -1,5 +1,7 @@
-//! Names what grows in the memory of a primary: buffers, the number of keys, the keys without a TTL, or the size of the keys.
+//! Names what grows in the memory of a primary: buffers, the number of keys, the keys without a TTL, or the size of the keys. With
+//! `key_prefixes`, it also names their prefix.
 
+use super::key_prefix::with_leading_prefix;
 use crate::checks::framework::remembered::memory_before_growth;
 use crate::checks::prelude::*;
 use rce_cluster::model::formats::format_with_commas;
@@ -11,7 +13,8 @@ const MIN_KEPT_SHARE: f64 = 0.98;
 
 /// Adds a sentence about what explains at least half of the recent growth of a node's memory. If that is a rising number of small keys,
 /// the finding gets the steps for many keys instead of the search for the largest ones.
-pub(in crate::checks) fn with_growth(context: &Context<'_>, mut finding: Finding, node: Node<'_>) -> Finding {
+pub(in crate::checks) fn with_growth(context: &Context<'_>, finding: Finding, node: Node<'_>) -> Finding {
+    let mut finding = with_leading_prefix(context, finding, node);
     let Seen { value: before, .. } = memory_before_growth(context, node.member.id) else { return finding };
     let Some(now) = Contents::from_node(node) else { return finding };
 

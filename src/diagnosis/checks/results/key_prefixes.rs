@@ -5,17 +5,19 @@ use crate::checks::Note;
 use crate::checks::prelude::*;
 use rce_cluster::commands::list_key_sample_rules;
 use rce_cluster::model::server_version::Feature;
+use rce_trackers::memory::SampleDenial;
 
 pub(super) fn note_denied_samples(context: &Context<'_>) -> Option<Note> {
-    if !context.history.key_prefixes.is_denied {
-        return None;
-    }
+    let (forbidden, missing) = match context.history.key_prefixes.denial? {
+        SampleDenial::Samples => ("sample keys", "the metrics of key prefixes are"),
+        SampleDenial::Ttls => ("read the TTLs of keys", "the memory without a TTL of each key prefix is"),
+    };
 
     let view = context.view;
     let user = view.exporter_user.as_deref().unwrap_or("USER");
     let summary = format!(
-        "User {user} may not sample keys, so the metrics of key prefixes are missing. Add the permissions on every node. A user with ~* does \
-         not need the second command, and the servers then refuse it."
+        "User {user} may not {forbidden}, so {missing} missing. Add the permissions on every node. A user with ~* does not need the \
+         second command, and the servers then refuse it."
     );
 
     let has_read_patterns =

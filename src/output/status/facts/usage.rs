@@ -3,11 +3,11 @@
 use std::cmp::Reverse;
 
 use super::node_facts::format_quantile;
+use super::prefix_rows::list_prefix_rows;
 use rce_analysis::poll_result::PollResult;
+use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::command_kinds::format_command;
-use rce_cluster::model::formats::{
-    format_bytes, format_rate, format_short_percent, format_short_time, format_with_commas,
-};
+use rce_cluster::model::formats::{format_rate, format_short_percent, format_short_time, format_with_commas};
 use rce_trackers::histogram::Quantile;
 use rce_trackers::memory::KeyPrefixes;
 
@@ -17,6 +17,7 @@ pub(in crate::status) struct Usage<'a> {
     /// The clients with connections, those with the most first.
     pub(in crate::status) clients: Vec<ClientUse<'a>>,
     pub(in crate::status) keys: &'a KeyPrefixes,
+    view: &'a ClusterView,
 }
 
 pub(in crate::status) struct CommandUse<'a> {
@@ -53,7 +54,7 @@ impl<'a> Usage<'a> {
         }
         clients.sort_by_key(|client| Reverse(client.connections));
 
-        Self { commands: list_commands(result), clients, keys: &history.key_prefixes }
+        Self { commands: list_commands(result), clients, keys: &history.key_prefixes, view: &result.view }
     }
 
     /// Writes the lists that have entries, each with at most `limit` of them.
@@ -71,28 +72,12 @@ impl<'a> Usage<'a> {
             },
             UsageTable {
                 title: "Key prefixes",
-                columns: &["Prefix", "Keys", "Memory"],
-                rows: self.list_prefix_rows(limit),
+                columns: &["Prefix", "Keys", "Memory", "Without TTL"],
+                rows: list_prefix_rows(self.keys, self.view, limit),
             },
         ];
         tables.retain(|table| !table.rows.is_empty());
         tables
-    }
-
-    fn list_prefix_rows(&self, limit: usize) -> Vec<Vec<String>> {
-        let mut rows = Vec::new();
-        for usage in self.keys.prefixes.iter().filter(|usage| usage.keys > 0.0).take(limit) {
-            rows.push(vec![
-                usage.prefix.clone(),
-                format_with_commas(usage.keys as u64),
-                format_bytes(usage.bytes as u64),
-            ]);
-        }
-
-        if let Some(bytes) = self.keys.unexplained_bytes {
-            rows.push(vec!["not explained".to_owned(), String::new(), format_bytes(bytes as u64)]);
-        }
-        rows
     }
 }
 

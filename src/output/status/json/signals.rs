@@ -77,17 +77,26 @@ fn usage_to_json(usage: &Usage<'_>) -> Json {
         .clients
         .iter()
         .map(|it| json!({ "user": it.user, "client_name": it.name, "connections": it.connections }));
-    let prefixes = usage
+    let prefixes = usage.keys.prefixes.iter().map(|it| {
+        json!({
+            "prefix": it.prefix,
+            "keys": it.keys,
+            "memory_bytes": it.bytes,
+            "memory_without_ttl_bytes": it.bytes_without_ttl,
+        })
+    });
+    let unexplained = usage
         .keys
-        .prefixes
+        .unexplained_bytes
         .iter()
-        .map(|it| json!({ "prefix": it.prefix, "keys": it.keys, "memory_bytes": it.bytes }));
+        .map(|(shard, bytes)| json!({ "shard": &**shard, "memory_bytes": bytes }));
 
     json!({
         "commands": commands.collect::<Json>(),
         "clients": clients.collect::<Json>(),
         "key_prefixes": prefixes.collect::<Json>(),
-        "unexplained_memory_bytes": usage.keys.unexplained_bytes,
+        "unexplained_memory_bytes": usage.keys.sum_unexplained_bytes(),
+        "unexplained_by_shard": unexplained.collect::<Json>(),
     })
 }
 

@@ -13,7 +13,7 @@ const SAVE: [Each; 5] = [
 ];
 const RESTORE: [Each; 3] = [Ok("exists", 5000.0), Ok("restore", 5000.0), Ok("asking", 100.0)];
 /// An exporter with `key_prefixes` on an older server.
-const SAMPLE: [Each; 2] = [Ok("scan", 2.0), Ok("memory|usage", 200.0)];
+const SAMPLE: [Each; 3] = [Ok("scan", 2.6), Ok("memory|usage", 76.0), Ok("pexpiretime", 19.0)];
 /// The steps of version 0.5.0 send every key to every target.
 const REFUSED: [Each; 2] = [Failed("restore", "BUSYKEY", 3000.0), Rejected("restore", "MOVED", 6000.0)];
 
