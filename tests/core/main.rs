@@ -11,6 +11,7 @@
 )]
 
 mod checks;
+mod figures;
 #[path = "../../fuzz/src/lib.rs"]
 #[allow(unreachable_pub, reason = "a crate of its own elsewhere")]
 mod fuzz;

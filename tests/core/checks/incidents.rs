@@ -64,7 +64,7 @@ impl Shop {
     }
 }
 
-pub(super) fn to_status(checked: &CheckedPoll) -> ClusterStatus<'_> {
+pub(crate) fn to_status(checked: &CheckedPoll) -> ClusterStatus<'_> {
     ClusterStatus {
         name: "shop",
         labels: &checked.0.labels,

@@ -14,7 +14,7 @@ mod departed_nodes;
 mod failover;
 mod forecasts;
 mod impact;
-mod incidents;
+pub(crate) mod incidents;
 mod laws;
 mod load;
 mod lower_limits;
