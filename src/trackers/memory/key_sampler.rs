@@ -46,6 +46,8 @@ pub struct SamplePosition {
     turn: u16,
     /// The slots that are counted each time; `None` if all slots are counted next.
     large_slots: Option<SlotSet>,
+    /// The mean bytes of a key when all slots were last due.
+    key_size: f64,
 }
 
 /// One sample that is to be taken.

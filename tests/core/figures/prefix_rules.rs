@@ -167,6 +167,18 @@ fn sample_has_less_than_half_as_many_calls_as_there_are_slots() {
 }
 
 #[test]
+fn few_large_values_under_a_new_hash_tag_show_in_the_next_sample() {
+    let mut cluster = SampledCluster::new();
+    cluster.write("session:", 45_000, 100, false);
+    cluster.poll(2);
+
+    cluster.write("reports:{b}:", 150, 20_000, false);
+    cluster.write("exports:{c}:", 150, 20_000, false);
+
+    assert_labels(&cluster.poll(2), ["session", "reports", "exports", "other"]);
+}
+
+#[test]
 fn without_the_permission_for_ttls_only_their_metric_is_missing() {
     let mut cluster = SampledCluster::new();
     cluster.write("session:", 600, 100, true);

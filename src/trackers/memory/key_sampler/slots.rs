@@ -2,7 +2,8 @@
 //!
 //! A hash tag can put most keys into one slot, so the chance of a slot must follow its number of keys. Counting all slots would be most of
 //! the cost of a sample. So a sample counts the slots that are known to be large, and a quarter of the others in turn. Only if these
-//! do not add up to the keys of the node, it counts the rest.
+//! do not add up to the keys of the node, it counts the rest. It also counts all slots if the mean size of the keys has changed, because a
+//! few large values under a new hash tag would not show in that sum.
 
 use super::calls::{Caller, count_keys, format_number};
 use super::spread::draw_by_weight;
@@ -22,6 +23,9 @@ const SLOTS_PER_REQUEST: usize = 512;
 
 /// The share of the keys by which the counts may differ from their number, besides by chance. Keys come and go during a count.
 const TOLERANCE: f64 = 0.005;
+
+/// The share by which the mean size of the keys may change until all slots are counted again.
+const MAX_SIZE_CHANGE: f64 = 0.1;
 
 pub(super) struct ChosenSlot {
     pub(super) slot: u16,
@@ -44,6 +48,12 @@ pub(super) async fn choose_slots(
     caller: &mut Caller<'_, impl SampledNode>,
     position: &mut SamplePosition,
 ) -> Result<Vec<ChosenSlot>, ReadFailure> {
+    let key_size = sampler.sample.memory as f64 / sampler.sample.population as f64;
+    if (key_size - position.key_size).abs() > MAX_SIZE_CHANGE * position.key_size {
+        position.key_size = key_size;
+        position.large_slots = None;
+    }
+
     position.turn = (position.turn + 1) % TURNS;
     let is_large = |slot: u16| position.large_slots.as_ref().is_none_or(|large| large.contains(slot));
     let (due, others): (Vec<_>, Vec<_>) =
@@ -64,6 +74,9 @@ pub(super) async fn choose_slots(
 
     let large = counted.iter().filter(|it| it.keys as f64 >= least_large);
     position.large_slots = Some(SlotSet::from_slots(large.map(|it| it.slot)));
+
+    // Slots of a similar size tend to have similar keys. In this order, each size gets its share of the draws, and not only on average.
+    counted.sort_by_key(|slot| (slot.is_in_turn, slot.keys));
 
     let find_own_factor = |slot: &CountedSlot| if slot.is_in_turn { factor } else { None };
     let weights =
