@@ -1,4 +1,4 @@
-//! What a cluster is used for: its commands, its clients and its key prefixes, each with the largest first.
+//! What a cluster is used for: its commands, its clients, its key prefixes and its hot keys, each with the largest first.
 
 use std::cmp::Reverse;
 
@@ -8,6 +8,7 @@ use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::command_kinds::format_command;
 use rce_cluster::model::formats::{format_rate, format_short_percent, format_short_time, format_with_commas};
+use rce_cluster::model::node_snapshot::KeyLoad;
 use rce_trackers::histogram::Quantile;
 use rce_trackers::memory::KeyPrefixes;
 
@@ -75,10 +76,36 @@ impl<'a> Usage<'a> {
                 columns: &["Prefix", "Keys", "Memory", "Without TTL"],
                 rows: list_prefix_rows(self.keys, self.view, limit),
             },
+            UsageTable {
+                title: "Hot keys",
+                columns: &["Hot key", "Node", "Load"],
+                rows: list_hot_key_rows(self.view, limit),
+            },
         ];
         tables.retain(|table| !table.rows.is_empty());
         tables
     }
+}
+
+/// Lists the keys that the servers have found busiest, with `hot_keys` only.
+fn list_hot_key_rows(view: &ClusterView, limit: usize) -> Vec<Vec<String>> {
+    let mut keys = Vec::new();
+    for node in view.replying_nodes() {
+        for key in node.snapshot.hot_keys.iter().flatten() {
+            let (rank, load) = match key.load {
+                // A share of an idle node is little load, so it is weighed with the commands of that node.
+                KeyLoad::CpuRatio(share) => (
+                    share * node.amount("instantaneous_ops_per_sec") as f64,
+                    format!("{} of CPU time", format_short_percent(share)),
+                ),
+                KeyLoad::PerSecond(rate) => (rate, format_rate(rate)),
+            };
+            keys.push((rank, vec![key.name.clone(), node.member.to_string(), load]));
+        }
+    }
+
+    keys.sort_by(|(one, _), (other, _)| other.total_cmp(one));
+    keys.into_iter().take(limit).map(|(_, row)| row).collect()
 }
 
 fn list_commands(result: &PollResult) -> Vec<CommandUse<'_>> {

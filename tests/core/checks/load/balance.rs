@@ -4,9 +4,11 @@ use rce_cluster::model::address::Target;
 use rce_cluster::model::node_snapshot::{HotKey, KeyLoad, SlotStat};
 use rce_cluster::model::time::Now;
 use rce_output::metrics::{self, ExpositionFormat};
+use rce_output::status::render_cluster_page;
 use rce_trackers::load::HotSlot;
 
 use crate::checks::check_groups::SETUP_CHECKS;
+use crate::checks::incidents::to_status;
 use crate::checks::polls::{PollSequence, healthy, on_all, poll_once, poll_twice};
 use common::scenario::{commands, evidence};
 
@@ -82,4 +84,17 @@ fn hot_slots_are_named_and_hot_keys_only_in_the_evidence() {
     let metrics = metrics::encode(&[busy.0.into()], now, ExpositionFormat::PrometheusText);
     assert!(metrics.contains("load_imbalanced"));
     assert!(!metrics.contains("secret"));
+}
+
+#[test]
+fn page_lists_the_hot_keys_without_a_finding() {
+    let checked = PollSequence::default().poll_with(&healthy(), |name, snapshot| {
+        let load = KeyLoad::PerSecond(if name == "m3" { 800.0 } else { 2.0 });
+        snapshot.hot_keys = Ok(vec![HotKey { name: format!("flags{name}"), load }]);
+    });
+
+    let page = render_cluster_page(&to_status(&checked));
+
+    assert!(checked.findings("load_imbalanced").is_empty());
+    assert!(page.find("flagsm3").unwrap() < page.find("flagsm1").unwrap());
 }
