@@ -910,6 +910,8 @@ groups:
       # Condition: rediscluster_check_firing{check="requests_failing"} is 1. With the default limits, the alert has these possible
       # reasons:
       # - On one node, 5 % of the requests or 5 % of the scripts fail. rediscluster_node_requests_failed_total rises.
+      # - On one node, 5 % of the requests, writes or scripts have failed within five minutes, for example in short refusals that
+      #   keep returning.
       # - On one node, half of the calls of a command fail, and that command worked before.
       # - Applications that could log in before are refused.
       # - Clients do not follow the redirects of a node, or still use a node that was removed from the cluster.
