@@ -21,7 +21,7 @@ mod error_priority;
 mod explained_fall;
 mod facts;
 mod failing_redirects;
-mod failure_runs;
+mod failure_history;
 mod fall;
 mod healthy_rates;
 mod ignored_commands;
@@ -38,13 +38,13 @@ mod write_pauses;
 
 pub use command_totals::{CommandTotal, CommandTotals};
 pub(super) use command_tracker::CommandTracker;
+pub use facts::failure_runs::{FailedShare, FailureRun, FailureRuns, RequestKind};
 pub use facts::{
     CommandRates, ErrorLevel, FailingRedirects, Failure, NodeRequests, RequestErrors, RequestFall,
     RequestRates, divide, serves_clients,
 };
 pub use failing_redirects::is_idle;
 pub(super) use failing_redirects::list_idle_ends;
-pub use failure_runs::{FailedShare, FailureRun, FailureRuns, RequestKind};
 pub(super) use fall::FallWatch;
 pub use fall::has_fallen;
 pub use healthy_rates::{HealthyRates, OwnerRate};

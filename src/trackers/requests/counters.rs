@@ -9,7 +9,7 @@ use super::facts::{
     CommandRates, FailingRedirects, NodeRequests, RequestErrors, RequestRates, Successes, divide,
 };
 use super::failing_redirects::{RedirectRates, RedirectTracker};
-use super::failure_runs::FailureHistory;
+use super::failure_history::FailureHistory;
 use super::ignored_commands::remove_ignored_errors;
 use super::old_errors::OldErrors;
 use super::poll_requests::PollRequests;

@@ -1,12 +1,14 @@
 //! How a node serves the requests of applications, as `command_kinds` defines them.
 
+pub(super) mod failure_runs;
+
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::failure_runs::FailureRuns;
 use super::rate_before_fault::RateBeforeFault;
+use failure_runs::FailureRuns;
 use rce_cluster::model::cluster_view::Member;
 use rce_cluster::model::command_kinds::CommandName;
 use rce_cluster::model::error_codes::{NOAUTH, NOSCRIPT, PERMANENT_REFUSALS, REPORTED_ELSEWHERE};

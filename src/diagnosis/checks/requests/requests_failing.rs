@@ -62,7 +62,8 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 }
 
 fn evaluate_node<'a>(context: &Context<'a>, node: Node<'a>) -> CheckState {
-    if let Some(finding) = find_returning_failures(context, node) {
+    let hold = context.find_hold(&CHECK);
+    if let Some(finding) = find_returning_failures(context, node, hold) {
         return finding.into();
     }
 
@@ -73,7 +74,7 @@ fn evaluate_node<'a>(context: &Context<'a>, node: Node<'a>) -> CheckState {
 
     let other = find_ignored_redirects(context, node)
         .or_else(|| find_lasting_refusals(context, node))
-        .or_else(|| find_steady_failures(context, node));
+        .or_else(|| find_steady_failures(context, node, hold));
     if let Some(finding) = other {
         return finding.into();
     }

@@ -1,12 +1,13 @@
 //! Reports failures that reach `failed_requests_ratio` of the requests, the writes or the scripts of a node over five minutes, although no
-//! other finding lasts for its hold: see `trackers::requests::failure_runs`. The finding already covers a period, so it needs no hold.
+//! other finding lasts for its hold: see `trackers::requests::failure_history`. The finding already covers a period, so it needs no hold.
 //!
 //! A single run that is shorter than the hold is no finding, because a handover or a deployment can cause one.
+
+use std::time::Duration;
 
 use super::commands_refused;
 use super::failure_causes::{add_cause, find_requests};
 use super::refusal_rates::list_paged_refusals;
-use super::requests_failing::CHECK;
 use crate::checks::POLL_JITTER;
 use crate::checks::prelude::*;
 use rce_cluster::model::error_codes::{OTHER, REPORTED_ELSEWHERE};
@@ -30,8 +31,12 @@ const CODES_OF_GAPS: [&str; 3] = ["BUSY", "CLUSTERDOWN", "LOADING"];
 /// The seconds after the end of a gap in which the counts by command can still show its errors for the first time.
 const MAX_COUNT_DELAY: f64 = 30.0;
 
-/// Finds failures that keep returning, each time for less than the hold of their check.
-pub(super) fn find_returning_failures<'a>(context: &Context<'a>, node: Node<'a>) -> Option<Finding> {
+/// Finds failures that keep returning, each time for less than the hold of their check. `hold` is that of `requests_failing`.
+pub(super) fn find_returning_failures<'a>(
+    context: &Context<'a>,
+    node: Node<'a>,
+    hold: Duration,
+) -> Option<Finding> {
     let all = find_requests(context, node)?.failure_runs.as_deref()?;
     let min_runs = if node.member.owns_slots() { MIN_RUNS } else { MIN_RUNS_OF_REPLICA };
 
@@ -42,27 +47,31 @@ pub(super) fn find_returning_failures<'a>(context: &Context<'a>, node: Node<'a>)
         }
 
         // A long run has its own alert. If it counted, this finding would begin when a repair has ended that alert.
-        runs.retain(|run| !has_lasted_for_hold(context, node, run) && run.count_recent() > 0.0);
+        runs.retain(|run| !has_lasted_for_hold(context, node, run, hold) && run.count_recent() > 0.0);
         build_finding(context, node, all, &runs)
     })
 }
 
 /// Finds errors that go on without a pause. It is for a share of the writes that many reads hide, and for a share that is above the limit
 /// only on average.
-pub(super) fn find_steady_failures<'a>(context: &Context<'a>, node: Node<'a>) -> Option<Finding> {
+pub(super) fn find_steady_failures<'a>(
+    context: &Context<'a>,
+    node: Node<'a>,
+    hold: Duration,
+) -> Option<Finding> {
     let all = find_requests(context, node)?.failure_runs.as_deref()?;
     let run = all.own_errors.last()?;
-    if !run.is_ongoing || !has_lasted_for_hold(context, node, run) {
+    if !run.is_ongoing || !has_lasted_for_hold(context, node, run, hold) {
         return None;
     }
 
     build_finding(context, node, all, &[run])
 }
 
-fn has_lasted_for_hold(context: &Context<'_>, node: Node<'_>, run: &FailureRun) -> bool {
+fn has_lasted_for_hold(context: &Context<'_>, node: Node<'_>, run: &FailureRun, hold: Duration) -> bool {
     let is_paged = list_paged_refusals(context, node).any(|(code, _)| code == run.code);
-    let check = if is_paged { &commands_refused::CHECK } else { &CHECK };
-    run.last_at.duration_since(run.first_at) + POLL_JITTER >= context.find_hold(check)
+    let hold = if is_paged { context.find_hold(&commands_refused::CHECK) } else { hold };
+    run.last_at.duration_since(run.first_at) + POLL_JITTER >= hold
 }
 
 /// Whether a run belongs to a time in which slots had no service. `slots_uncovered` and `slots_flapping` report these times. A gap in any
