@@ -162,7 +162,7 @@ impl AdmittedRead {
             match &result {
                 Ok(_) => self.node.lock().read_pauses.remove(self.kind),
                 Err(failure) if is_cut_off(failure) => {
-                    self.node.lock().read_pauses.add_cut_off(self.kind, now())
+                    self.node.lock().read_pauses.add_cut_off(self.kind, now());
                 }
                 Err(_) => {}
             }
