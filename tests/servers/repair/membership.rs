@@ -42,9 +42,14 @@ fn nodes_at_new_addresses_meet_and_replicas_follow() {
 
     Operator::new().run(&format!("meet {} --yes", new.join(" "))).expect(0, "reach each other");
 
+    // If the nodes have flagged each other before they meet, a replica can win an election. Its old primary then follows it.
     for shard in 0..3 {
-        await_info(&cluster, cluster.replica(shard), "master_link_status", "up");
+        let pair = [cluster.primary(shard), cluster.replica(shard)];
+        await_that(&format!("one of {pair:?} follows the other"), || {
+            pair.iter().any(|node| cluster.cli(node, &["INFO"]).contains("master_link_status:up"))
+        });
     }
+    assert_eq!(count_keys(&cluster, cluster.primary(0)), 20);
     assert_eq!(count_keys(&cluster, cluster.replica(0)), 20);
 }
 
