@@ -118,7 +118,7 @@ mod tests {
             "oauth2.i18n.k8s",
             "getUserById::OAuth2Token",
             "PrometheusMetricsStorage",
-            "xmlhttprequest_healthchecks",
+            "httprequest_healthchecks",
             "created_at_index",
             "orders-mysql",
             "größe:名前",
