@@ -62,7 +62,7 @@ pub fn evaluate_all(context: &Context<'_>, overrides: &BTreeMap<String, CheckSet
     results
 }
 
-/// Evaluates a check as if each of its findings was reported already, so that the lower levels of [`Context::choose_limit`] apply.
+/// Evaluates a check as if each of its findings was reported already, so that the lower levels of `Context::choose_limit` apply.
 pub fn evaluate_with_lower_limits(check: &Check, context: &Context<'_>) -> CheckState {
     evaluate_check(check, &context.with_lower_limits())
 }
