@@ -318,7 +318,7 @@ define_commands! {
         if_denied: WITHOUT_KEY_SAMPLES,
     }
 
-    /// When a key expires. Unlike `PTTL`, applications hardly use it, so the calls of exporters can be told from their requests.
+    /// When a key expires. Applications rarely use it, unlike `PTTL`, so its calls can be counted as those of exporters.
     ExpiryTime {
         name: "pexpiretime",
         args: &["PEXPIRETIME"],

@@ -1,6 +1,6 @@
 //! Estimates the keys and the memory of each prefix in the whole cluster, from the last samples of each shard.
 //!
-//! Each sample is an estimate by itself. Earlier samples only make the newest one more exact, and only while they agree with it. The figures
+//! Each sample is a complete estimate. Earlier samples only make the newest one more exact, and only while they match it. The figures
 //! of the cluster exist only while the samples cover all slots, because a sum without one shard would be false.
 
 mod growth;

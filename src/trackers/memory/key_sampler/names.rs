@@ -38,7 +38,7 @@ const SLOTS_PER_REQUEST: usize = 40;
 const FIRST_NAMES: usize = 2;
 const STEP_FACTOR: usize = 6;
 
-/// The names in a large slot share a hash tag, so the length of other names says nothing about them. A slot is listed in steps of its own if
+/// The names in a large slot share a hash tag, so their length cannot be estimated from other names. A slot is listed in steps of its own if
 /// more names than this are wanted of it, or if these would not fit at [`HUGE_NAME`] bytes each.
 const MAX_UNTRIED_NAMES: usize = 64;
 const HUGE_NAME: usize = 32 << 10;
