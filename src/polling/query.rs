@@ -44,7 +44,7 @@ pub(crate) use key_count::KeyCountError;
 pub use node_client::NodeClient;
 pub use open_files::is_out_of_files;
 pub(crate) use open_files::{find_hidden_lack_of_files, is_spare_descriptor};
-pub(crate) use open_wait::{GRACE, LOOK_INTERVAL, OpenWait, PingId};
+pub(crate) use open_wait::{GRACE, LONGEST_WAIT, LOOK_INTERVAL, OpenWait, PingId};
 pub(crate) use probe::{Probe, ProbeResult};
 pub(crate) use read_kind::ReadKind;
 pub use reply_reader::ByteStream;

@@ -8,7 +8,7 @@ use std::time::Duration;
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::task::JoinSet;
 
-use crate::query::{Connector, FURTHER_CONNECTIONS, NodeClient, PingId, SharedConnection};
+use crate::query::{Connector, FURTHER_CONNECTIONS, LONGEST_WAIT, NodeClient, PingId, SharedConnection};
 use crate::system_clock::now;
 use rce_cluster::model::address::Target;
 use rce_cluster::model::time::MonotonicTime;
@@ -18,8 +18,6 @@ static CONNECTIONS: Semaphore = Semaphore::const_new(192);
 /// A further connection is kept for reuse only if this many permits of `CONNECTIONS` are free, so that idle connections cannot use up the
 /// limit.
 const RESERVE: usize = 96;
-/// Timeout of a further PING, and so the longest stall whose end can be measured.
-const TIMEOUT: Duration = Duration::from_secs(60);
 /// Time after which an idle further connection is closed, unless its node was late within `WATCH_TIME`.
 const IDLE_TIME: Duration = Duration::from_secs(10);
 /// Time for which a node is watched after a late reply: its further connections stay open, and it gets a PING at each tick.
@@ -99,7 +97,7 @@ impl FurtherPings {
 }
 
 async fn send_ping(id: PingId, mut connection: FurtherConnection) -> FurtherConnection {
-    let trip = connection.client.ping(TIMEOUT).await;
+    let trip = connection.client.ping(LONGEST_WAIT).await;
     let mut node = connection.node.lock();
     if let Some(wait) = &mut node.wait {
         wait.end_further_ping(id, trip);

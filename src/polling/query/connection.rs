@@ -105,6 +105,11 @@ impl QueryFailure {
     pub(super) fn is_closed_before_reply(&self) -> bool {
         self.response_time.is_none() && !matches!(self.reason.error, QueryError::Timeout { .. })
     }
+
+    /// Whether the time ran out before the first byte of a reply.
+    pub(super) fn is_unanswered(&self) -> bool {
+        self.response_time.is_none() && !self.is_closed_before_reply()
+    }
 }
 
 impl From<ClassifiedError> for QueryFailure {
@@ -139,7 +144,7 @@ impl Connection {
     /// certificate expires within `certificate_seconds`.
     pub(super) fn probe_for_reuse(&mut self, certificate_seconds: f64) -> bool {
         !self.is_broken
-            && (self.ping == PingState::Sent || self.stream.read(&mut [0]).now_or_never().is_none())
+            && (self.ping == PingState::Sent || self.read_first_byte().is_none())
             && !self.needs_certificate_check(Instant::now(), system_clock::wall_time(), certificate_seconds)
     }
 
@@ -151,6 +156,12 @@ impl Connection {
         let remaining = ends.map(|end| end.seconds_since(wall)).reduce(f64::min);
         now.saturating_duration_since(self.opened) > CERTIFICATE_CHECK
             && remaining.is_some_and(|remaining| (0.0..seconds).contains(&remaining))
+    }
+
+    /// Tries to read a byte, and returns whether it has got one; `None` if the connection is open and has none yet.
+    pub(super) fn read_first_byte(&mut self) -> Option<bool> {
+        let size = self.stream.read(&mut [0]).now_or_never()?;
+        Some(size.is_ok_and(|size| size > 0))
     }
 
     /// Sends PING without waiting for the reply. Returns whether the PING was sent.

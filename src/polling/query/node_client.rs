@@ -362,7 +362,13 @@ impl NodeClient {
             self.long_replies_paused_until.is_some_and(|until| Instant::now() < until);
         let request = connection.next_request(commands);
         let sent_at = system_clock::now();
-        let result = connection.exchange(&request, deadline).await;
+        let result = match connection.exchange(&request, deadline).await {
+            Err(failure) if failure.is_unanswered() => {
+                self.idle.lock().time_out_request(connection);
+                return Err(failure);
+            }
+            result => result,
+        };
         let response_time =
             result.as_ref().map_or_else(|failure| failure.response_time, |(_, it)| it.response_time);
         self.idle.lock().end_request(response_time.map(|time| sent_at.plus(time)));

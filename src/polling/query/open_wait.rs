@@ -33,6 +33,8 @@ const MARGIN: Duration = Duration::from_millis(30);
 const PROMPT: Duration = Duration::from_millis(5);
 /// Time for which the other replies are awaited after the first one, in addition to two round trips.
 pub(crate) const GRACE: Duration = Duration::from_millis(200);
+/// The longest stall whose end can be measured.
+pub(crate) const LONGEST_WAIT: Duration = Duration::from_secs(60);
 
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub(crate) struct RoundTrip {
@@ -131,6 +133,11 @@ impl OpenWait {
             self.first = RequestState::Failed;
             self.was_disconnected = true;
         }
+    }
+
+    /// Notes that the node has replied to a later poll first, so only the connection of the first request was held up.
+    pub(super) fn mark_as_overtaken(&mut self) {
+        self.wait.scope = Scope::OneConnection;
     }
 
     /// Records a check for replies at `now`. If there is still no reply, the wait is extended to the time of the previous check.

@@ -6,7 +6,7 @@ use std::task::{Context, Poll, Waker, ready};
 use std::time::Duration;
 
 use super::connection::{Connection, PingState};
-use super::open_wait::{OpenWait, RoundTrip};
+use super::open_wait::{LONGEST_WAIT, OpenWait, RoundTrip};
 use super::ping_timer::{PingTimer, SendTimes};
 use super::read_kind::ReadPauses;
 use crate::system_clock::{now, wall_time};
@@ -44,6 +44,9 @@ pub(crate) struct IdleConnection {
     pub(super) connection: Option<Box<Connection>>,
     /// The wait for the oldest unanswered PING or query; `None` if no reply is missing.
     pub(crate) wait: Option<OpenWait>,
+    /// The connection of a request that has timed out, if the node gets no further PINGs. Its first byte shows when the stall has ended. A
+    /// stalled server would not notice its closing, so keeping it takes no client's place.
+    unanswered: Option<Box<Connection>>,
     /// The usual time of a round trip.
     pub(crate) path: Duration,
     /// Whether the node has refused the last PING.
@@ -106,6 +109,7 @@ impl IdleConnection {
     /// Reads a reply that has arrived. The runtime must have asked the kernel for replies since the last call.
     pub(crate) fn look_for_reply(&mut self, now: MonotonicTime) {
         self.read_pong();
+        self.read_unanswered();
         if let Some(wait) = &mut self.wait {
             wait.add_look(now);
             self.close_decided_wait();
@@ -170,8 +174,39 @@ impl IdleConnection {
         self.wait.get_or_insert_with(|| OpenWait::new(self.replied_at, now(), self.path));
     }
 
+    /// Ends a request that has timed out before any reply. On a node without further PINGs, its wait stays open.
+    pub(super) fn time_out_request(&mut self, connection: Box<Connection>) {
+        if self.is_short_of_places && self.wait.is_some() {
+            self.unanswered.get_or_insert(connection);
+        }
+        self.end_request(None);
+    }
+
+    /// Ends the wait of a request that has timed out, if its reply has begun or its connection was closed.
+    fn read_unanswered(&mut self) {
+        let Some(has_reply) = self.unanswered.as_mut().and_then(|it| it.read_first_byte()) else { return };
+        self.unanswered = None;
+        self.end_first_request(has_reply.then(now));
+    }
+
     /// Adds the time of the reply to the last PING or query; `None` if the connection was lost.
     pub(super) fn end_request(&mut self, replied_at: Option<MonotonicTime>) {
+        self.read_unanswered();
+        let (Some(_), Some(wait)) = (&self.unanswered, &mut self.wait) else {
+            self.unanswered = None;
+            return self.end_first_request(replied_at);
+        };
+
+        if replied_at.is_some() {
+            wait.mark_as_overtaken();
+        } else if wait.measure_delay() < LONGEST_WAIT {
+            return;
+        }
+        self.unanswered = None;
+        self.end_first_request(None);
+    }
+
+    fn end_first_request(&mut self, replied_at: Option<MonotonicTime>) {
         let overtaken_since = self.overtaken_since.take();
         if let Some(sent_at) = overtaken_since
             && replied_at.unwrap_or_else(now).duration_since(sent_at) >= self.path + LONG_DELAY

@@ -89,6 +89,26 @@ fn long_stall_counts_for_each_ping_that_was_due_and_a_stopped_exporter_for_none(
 }
 
 #[test]
+fn long_stall_counts_in_full_on_a_node_that_gets_no_further_connections() {
+    if !available(&server()) {
+        return;
+    }
+
+    let cluster = Cluster::of(3, 0).node_timeout_ms(60_000).conf("maxclients 20").boot();
+    let node = cluster.primary(0);
+    let labels = [("redis_node", node)];
+    let exporter = watch(node, ["3s", "900ms"], "");
+    exporter.until("the PINGs are timed", |it| it.all(&format!("{PINGS}_count"), &[]).count() == 3);
+
+    cluster.stop(node);
+    sleep(Duration::from_secs(9));
+    cluster.resume(node);
+
+    let samples = exporter.until("the stall is counted", |it| it.count_above(PINGS, &labels, "5") > 0.0);
+    assert!(samples.count_above(PINGS, &labels, "1") >= 25.0);
+}
+
+#[test]
 fn pings_use_the_connection_of_the_polls_and_stop_at_an_error() {
     if !available(&server()) {
         return;
