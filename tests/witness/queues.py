@@ -2,25 +2,19 @@
 """Are the metrics of watched keys what BullMQ and redis-py report? See tests/witness/README.md."""
 
 import argparse
-import contextlib
 import json
 import os
 import re
-import socket
-import subprocess
 import sys
 import tempfile
 import time
-import urllib.request
-from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, NamedTuple
 
 import redis
 
-import lab
+from processes import fetch, run, start_cluster, start_exporter
 
-ROOT = Path(__file__).resolve().parents[2]
 STREAM = "orders"
 AGE = "rediscluster_stream_group_oldest_pending_age_seconds"
 MAX_AGE_ERROR = 3  # seconds from a poll to the client's own query
@@ -32,44 +26,6 @@ class Fact(NamedTuple):
     old_metric: str | None  # of redis_exporter
     labels: list[str]  # the values that select its series
     value: float | None  # as the client reports it
-
-
-def run(*words: str | Path) -> str:
-    environment = os.environ | dict(NODE_PATH=f"{sys.prefix}/node/node_modules")
-    return subprocess.run(words, env=environment, stdout=subprocess.PIPE, text=True, check=True, timeout=120).stdout
-
-
-@contextlib.contextmanager
-def start_cluster(folder: Path) -> Iterator[list[str]]:
-    nodes = run(ROOT / "scripts/cluster", "up", "3", "1", "auto", folder).split()
-    try:
-        yield nodes
-    finally:
-        run(ROOT / "scripts/cluster", "down", folder)
-
-
-@contextlib.contextmanager
-def start_exporter(*words: str) -> Iterator[str]:
-    with socket.create_server(("127.0.0.1", 0)) as free:
-        address = f"127.0.0.1:{free.getsockname()[1]}"
-    with subprocess.Popen([*words, f"--web.listen-address={address}"], stderr=subprocess.DEVNULL) as process:
-        try:
-            lab.until(lambda: is_listening(address))
-            yield address
-        finally:
-            process.terminate()
-
-
-def is_listening(address: str) -> bool:
-    with contextlib.suppress(OSError):
-        return bool(fetch(address, "/metrics"))
-    return False
-
-
-def fetch(address: str, path: str) -> str:
-    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-    with opener.open(f"http://{address}{path}", timeout=30) as reply:
-        return str(reply.read().decode())
 
 
 def find_values(text: str, metric: str, labels: list[str]) -> list[float]:
