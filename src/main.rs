@@ -67,10 +67,10 @@ fn main() -> ExitCode {
         }
         Some(Subcommand::Access) => {
             let sources = cli.sources(environment(PREFIX));
-            print_page(&run::reference::describe_access(
-                include_str!("../docs/reference/redis-acl.md"),
-                &sources,
-            ))
+            match run::reference::write_access_commands(&sources) {
+                Some(commands) => print(&commands),
+                None => print_page(include_str!("../docs/reference/redis-acl.md")),
+            }
         }
         Some(Subcommand::Completions { shell }) => print(&cli::write_completions(*shell)),
         Some(Subcommand::Config(ConfigCommand::FromRedisExporter { arguments })) => {

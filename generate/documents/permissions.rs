@@ -1,16 +1,16 @@
 //! Generated parts of `docs/reference/redis-acl.md`: the ACL commands for each server version, and the table of all commands.
 
 use anyhow::{Context, Result};
-use rce_cluster::commands::{COMMANDS, Command, Frequency, Need};
+use rce_cluster::commands::{COMMANDS, Command, Frequency, Need, OptIns};
 use rce_cluster::model::watched_keys::key_commands::KeyCommand;
 use rce_diagnosis::checks::CHECKS;
-use rce_output::generators::{ACL_SERVERS, acl_line, acl_line_without_settings};
+use rce_output::generators::{ACL_SERVERS, AclRules, PASSWORD_RULE, acl_line, acl_line_without_settings};
 
 use super::blocks::{replace_block, table};
 
 /// The document with current ACL commands and table.
 pub(crate) fn update_reference(document: &str) -> Result<String> {
-    let mut text = replace_block(document, "## Create the user on all nodes at once", &shell_commands()?)?;
+    let mut text = replace_block(document, "## Create the user on all nodes at once", &shell_commands())?;
 
     for (servers, since) in ACL_SERVERS {
         let block = format!("```\n{}\n```", acl_line(since));
@@ -80,36 +80,16 @@ pub(crate) fn update_recipes(document: &str) -> Result<String> {
 
 /// The first page of the manual with a current command. Its reader has the password in a file.
 pub(crate) fn update_first_steps(document: &str) -> Result<String> {
-    let commands = shell_commands()?.replacen('\n', "\nMONITOR_PASSWORD=$(cat password)\n", 1);
+    let commands = shell_commands().replacen('\n', "\nMONITOR_PASSWORD=$(cat password)\n", 1);
     replace_block(document, "### Add the user to all nodes", &commands)
 }
 
-/// Creates the user with `redis-cli --cluster call`. That takes words that begin with a minus for its own options, so the rules
-/// start from `reset` instead of `-@all`. The shell refuses the command while the password is empty. Each rule of a newer server has a
-/// call of its own, because a server refuses a whole call with a command that it does not have.
-fn shell_commands() -> Result<String> {
-    let (_, redis_7_0) = ACL_SERVERS[1];
-    let rules = format_rules(redis_7_0)?;
-
-    let quote = |rule: &str| if rule.contains('|') { format!("'{rule}'") } else { rule.to_owned() };
-    let [.., (_, newest)] = ACL_SERVERS;
-    let newest = format_rules(newest)?;
-    let is_newer = |rule: &&str| !rules.split(' ').any(|known| known == *rule);
-    let newer = Vec::from_iter(newest.split(' ').filter(is_newer).map(quote));
-
-    let rules: Vec<String> = rules.split(' ').map(quote).collect();
-    let rules: Vec<String> = rules.chunks(7).map(|rules| rules.join(" ")).collect();
-
-    Ok(format!(
-        "```sh\n\
-         redis-cli --cluster call 10.0.0.1:6379 ACL SETUSER monitor reset on \">${{MONITOR_PASSWORD:?}}\" resetchannels \\\n  {}\n\
-         for rule in {}; do  # older servers refuse these\n  \
-         redis-cli --cluster call 10.0.0.1:6379 ACL SETUSER monitor \"$rule\" >/dev/null\n\
-         done\n\
-         redis-cli --cluster call 10.0.0.1:6379 CONFIG REWRITE  # or ACL SAVE, if the servers have an aclfile\n```",
-        rules.join(" \\\n  "),
-        newer.join(" ")
-    ))
+/// Creates the user with `redis-cli --cluster call`.
+fn shell_commands() -> String {
+    let rules = AclRules::new(OptIns::default(), &[], false);
+    let first_rules = format!("reset on {PASSWORD_RULE} resetchannels");
+    let commands = rules.format_for_shell("redis-cli --cluster call 10.0.0.1:6379", "monitor", &first_rules);
+    format!("```sh\n{commands}```")
 }
 
 fn row(command: &Command) -> [String; 7] {

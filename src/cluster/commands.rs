@@ -21,15 +21,13 @@ use row::{DEFAULTS, define_commands};
 pub const CONFIG_GET_WARNING: &str =
     "+config|get also lets the user read the servers' passwords (requirepass, masterauth)";
 
-/// The ACL rules that samples of keys need. `MEMORY USAGE` needs the permission to read all keys, and with `has_read_patterns` no more than that.
-/// It is the last rule. Servers without such patterns have only the commands that all versions have.
-pub fn list_key_sample_rules(has_read_patterns: bool) -> Vec<&'static str> {
+/// The ACL rules for the commands of key samples. Servers without read patterns have only the commands that all versions have.
+pub fn list_key_sample_rules(has_read_patterns: bool) -> Vec<String> {
     let opt_ins = OptIns { key_prefixes: true, ..OptIns::default() };
     let commands =
         COMMANDS.iter().filter(|row| row.enabled_by.is_some_and(|is_enabled| is_enabled(&opt_ins)));
     let commands = commands.filter(|row| has_read_patterns || row.since == DEFAULTS.since);
-    let all_keys = if has_read_patterns { "%R~*" } else { "~*" };
-    commands.map(|row| row.acl_rule).chain([all_keys]).collect()
+    commands.map(|row| row.acl_rule.to_owned()).collect()
 }
 
 const TO_COUNT_KEYS: &str = "for open slots, and to count all keys of a primary";
@@ -238,7 +236,7 @@ define_commands! {
         reply_size: ReplySize::GrowsWithUse,
         has_key_names: true,
         acl_rule: "+hotkeys|get",
-        if_denied: "load_imbalanced does not show the hottest keys",
+        if_denied: "the status page and load_imbalanced do not show the hottest keys",
     }
 
     /// Number of keys in a slot.

@@ -91,7 +91,7 @@ pub enum Subcommand {
     Metrics,
     /// List all alerts with their priorities, holds and thresholds; with --config.file, the values in force. Queries no cluster
     Checks,
-    /// Print the ACL permissions that the exporter needs, and all commands that it sends; with --config.file, also for the watched keys
+    /// Print the ACL permissions that the exporter needs, and all commands that it sends; with --config.file, only the command that grants them
     Access,
     /// Print the script with which a shell completes commands and flags
     Completions {

@@ -6,6 +6,7 @@
     reason = "part of the shell: records when the configuration was reloaded, and runs the poll loops as tasks"
 )]
 
+mod acl_script;
 pub mod capture;
 pub mod check;
 pub mod check_exporter;

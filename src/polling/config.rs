@@ -43,7 +43,7 @@ use std::time::Duration;
 use serde::Deserialize;
 
 pub use annotated::{EXAMPLE, render_annotated};
-pub use credentials::{Credentials, PasswordProgram, Secret};
+pub use credentials::{Credentials, DEFAULT_USER, PasswordProgram, Secret};
 pub(crate) use credentials::{decode_secret, find_secret_mistake, trim_line};
 pub use errors::ConfigErrors;
 pub use paths::describe_path;

@@ -63,6 +63,7 @@ use host_names::HostNameReader;
 pub use host_names::NameUse;
 use key_counts::KeyCounter;
 use key_samples::KeySampleReader;
+pub use local_commands::format_cluster_call;
 use new_addresses::NewAddresses;
 use nodes::Nodes;
 use other_clusters::LastCompleteList;

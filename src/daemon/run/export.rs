@@ -10,15 +10,13 @@ use anyhow::Context;
 use itertools::Itertools;
 use serde_json::json;
 
-use super::reference::{insert_configured_user, render_key_permissions};
+use super::acl_script::write_acl_script;
 use crate::cli::{Export, Scrape};
 use directory::{ExportRecord, ExportedFile};
 use earlier_options::{DEFAULT_TARGET, EarlierFiles};
 use options::Options;
-use rce_cluster::commands::{CONFIG_GET_WARNING, CommandId};
 use rce_output::generators::{
-    ACL_SERVERS, TEMPLATES_FILE, acl_line, acl_line_without_settings, add_dashboard_links,
-    configure_alertmanager, notification_templates,
+    TEMPLATES_FILE, add_dashboard_links, configure_alertmanager, notification_templates,
 };
 use rce_polling::config::{self, Config, Poll, Sources, Web};
 use scrape_jobs::{adapt_jobs, adapt_recording_intervals};
@@ -59,11 +57,7 @@ pub fn export(
 
     let mut texts = vec![
         ("config.example.yaml", config::EXAMPLE.to_owned()),
-        (
-            "acl.txt",
-            insert_configured_user(&render_acl(), &config.clusters, "#")
-                + &render_key_permissions(&config.clusters),
-        ),
+        ("acl.txt", write_acl_script(&config.clusters)),
         (TEMPLATES_FILE, notification_templates()),
     ];
     for &(name, text) in shipped {
@@ -127,26 +121,6 @@ fn keep_listen_address(sources: &Sources, config: &Config, earlier: &EarlierFile
         sources.flags.entry("--web.listen-address".to_owned()).or_insert(addresses);
     }
     sources
-}
-
-fn render_acl() -> String {
-    let mut text = format!(
-        "# Run one line for your version in redis-cli on every node, then CONFIG REWRITE or ACL SAVE.\n\
-         # Replace the two words YOUR PASSWORD with a password of your choice.\n\
-         # `redis-cluster-exporter access` explains each permission.\n\
-         #\n\
-         # Warning: {CONFIG_GET_WARNING}.\n\
-         # The second line of each version leaves it out.\n\
-         # Then {}.\n",
-        CommandId::ConfigGet.definition().if_denied
-    );
-
-    for (servers, since) in ACL_SERVERS {
-        let with = acl_line(since);
-        let without = acl_line_without_settings(since);
-        text += &format!("\n# {servers}\n{with}\n# The same without access to passwords\n{without}\n");
-    }
-    text
 }
 
 fn adapt_prometheus(example: &str, target: &str) -> String {

@@ -14,7 +14,7 @@ use rce_cluster::model::text_encoding::{NO_UTF8, convert_to_utf8, is_invisible};
 const MAX_SECRET_BYTES: u64 = MIB;
 
 /// The ACL user that the server assumes if no user name is sent.
-const DEFAULT_USER: &str = "default";
+pub const DEFAULT_USER: &str = "default";
 
 /// Where a secret comes from.
 #[derive(Clone)]

@@ -3,7 +3,10 @@
 
 use super::Poller;
 use crate::config::{Cluster, Tls};
+use rce_cluster::model::address::{Address, Target};
 use rce_cluster::model::cluster_view::tls_options::TlsOptions;
+use rce_cluster::model::operator::REDIS_CLI;
+use rce_cluster::model::shell_quote::quote_for_shell;
 
 impl Poller {
     /// Makes the commands in the results connect with the TLS settings of `cluster`.
@@ -11,6 +14,18 @@ impl Poller {
         self.tls_options = cluster.tls.as_ref().map(list_tls_options).unwrap_or_default();
         self
     }
+}
+
+/// The words `redis-cli --cluster call` with the first seed of a cluster, as a person runs them next to its configuration.
+pub fn format_cluster_call(cluster: &Cluster) -> String {
+    let tls = cluster.tls.as_ref().map(|tls| format!(" --tls{}", list_tls_options(tls).redis_cli));
+    let seed = match cluster.seeds.first() {
+        // `redis-cli --cluster` does not understand an IPv6 address in brackets.
+        Some(Target::Tcp(Address { host, port })) => format!("{host}:{port}"),
+        _ => "HOST:PORT".to_owned(),
+    };
+    let line = format!("{REDIS_CLI}{} --cluster call {}", tls.unwrap_or_default(), quote_for_shell(&seed));
+    cluster.operator.adapt_line(&line)
 }
 
 /// The TLS options for commands that may be read on another machine: those for the exporter, and none for `redis-cli`.

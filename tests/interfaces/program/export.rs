@@ -50,10 +50,7 @@ fn writes_all_rules_and_dashboards_with_the_given_labels() {
     assert!(read("config.yaml").contains("    # Name of the cluster"));
 
     let acl = read("acl.txt");
-    let lines = acl.lines().filter(|line| line.starts_with("ACL SETUSER monitor "));
-    let (with, without): (Vec<_>, Vec<_>) = lines.partition(|line| line.contains("+config|get"));
-    assert!(!with.is_empty(), "{acl}");
-    assert_eq!(with.len(), without.len(), "{acl}");
+    assert!(acl.contains(" ACL SETUSER monitor on ") && acl.contains("'+config|get'"), "{acl}");
     assert!(acl.contains("passwords (requirepass"), "{acl}");
 
     let migration = "migration/redis-exporter.rules.yml";

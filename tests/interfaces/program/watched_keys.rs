@@ -74,7 +74,7 @@ fn export_writes_the_keys_and_their_permissions() {
     assert_eq!(list_keys(&exported), keys);
 
     let acl = fs::read_to_string(out.join("acl.txt")).unwrap();
-    assert!(acl.ends_with("+asking +client|no-touch %R~bull:{mail}:wait %R~a\\*????????\n"), "{acl}");
+    assert!(acl.contains("\n  '%R~bull:{mail}:wait' '%R~a\\*????????'\n"), "{acl}");
 }
 
 #[test]
@@ -107,48 +107,37 @@ fn name_that_looks_like_syntax_is_a_warning() {
     assert!(load_keys(&json!(["tenant=7", "jobs[1]"])).unwrap().warnings.is_empty());
 }
 
-#[test]
-fn access_names_the_configured_user_and_never_resets_the_default_one() {
-    let print_lines = |login: &str| {
-        let directory = tempdir().unwrap();
-        let config =
-            format!("clusters: [{{name: shop, seeds: ['127.0.0.1:1'], watched_keys: [jobs], {login}}}]");
-        fs::write(directory.path().join("own.yaml"), config).unwrap();
+fn print_access(seed: &str, keys: &str) -> String {
+    let directory = tempdir().unwrap();
+    let config = format!("clusters: [{{name: shop, seeds: ['{seed}'], watched_keys: [jobs], {keys}}}]");
+    fs::write(directory.path().join("own.yaml"), config).unwrap();
 
-        let mut access = Command::new(env!("CARGO_BIN_EXE_redis-cluster-exporter"));
-        access.args(["access", "--config.file", "own.yaml"]).current_dir(&directory);
-        let page = String::from_utf8(access.output().unwrap().stdout).unwrap();
-        Vec::from_iter(page.lines().filter(|line| line.starts_with("ACL SETUSER")).map(str::to_owned))
-    };
-
-    let named = print_lines("username: watcher, password: secret");
-    let unnamed = print_lines("password: secret");
-
-    assert!(named.last().unwrap().ends_with("%R~jobs"));
-    assert!(named.iter().all(|line| line.starts_with("ACL SETUSER watcher ")), "{named:#?}");
-    assert!(!unnamed.is_empty());
-    for line in unnamed {
-        assert_eq!(line.starts_with("ACL SETUSER default "), !line.contains("-@all"), "{line}");
-    }
+    let mut access = Command::new(env!("CARGO_BIN_EXE_redis-cluster-exporter"));
+    access.args(["access", "--config.file", "own.yaml"]).current_dir(&directory);
+    String::from_utf8(access.output().unwrap().stdout).unwrap()
 }
 
 #[test]
-fn access_warns_before_it_resets_the_configured_user_and_prints_no_password() {
-    let print_page = |seed: &str, login: &str| {
-        let directory = tempdir().unwrap();
-        let config = format!("clusters: [{{name: shop, seeds: ['{seed}'], watched_keys: [jobs], {login}}}]");
-        fs::write(directory.path().join("own.yaml"), config).unwrap();
+fn access_names_the_configured_user_and_never_changes_the_default_one() {
+    let named = print_access("127.0.0.1:1", "username: watcher, password: secret, tls: true, hot_keys: true");
+    let unnamed = print_access("127.0.0.1:1", "password: secret");
+    let without_password = print_access("127.0.0.1:1", "username: app");
 
-        let mut access = Command::new(env!("CARGO_BIN_EXE_redis-cluster-exporter"));
-        access.args(["access", "--config.file", "own.yaml"]).current_dir(&directory);
-        String::from_utf8(access.output().unwrap().stdout).unwrap()
-    };
+    let start =
+        "\nredis-cli --tls --cluster call 127.0.0.1:1 ACL SETUSER watcher on \">${MONITOR_PASSWORD:?}\" ";
+    for part in [start, "'%R~jobs'", "'+hotkeys|get'"] {
+        assert!(named.contains(part), "{part}: {named}");
+    }
+    assert!(!named.contains("reset") && named.split_whitespace().count() < 200, "{named}");
+    assert!(unnamed.contains("SETUSER monitor on") && !unnamed.contains("default"), "{unnamed}");
+    assert!(without_password.contains("SETUSER app on \\\n"), "{without_password}");
+}
 
-    let named = print_page("127.0.0.1:1", "username: app, password: secret");
-    let in_seed = print_page("redis://hunter2@127.0.0.1:1", "password: secret");
-    let same = print_page("127.0.0.1:1", "username: hunter2, password: hunter2");
+#[test]
+fn access_prints_no_user_name_that_may_be_a_password() {
+    let in_seed = print_access("redis://hunter2@127.0.0.1:1", "password: secret");
+    let same = print_access("127.0.0.1:1", "username: hunter2, password: hunter2");
 
-    assert!(named.lines().next().unwrap().contains("Caution: The commands with a password"), "{named}");
     for page in [in_seed, same] {
         assert!(page.contains("may be a password"), "{page}");
         assert!(!page.contains("hunter2"), "{page}");

@@ -33,6 +33,18 @@ pub(super) fn create_user(cluster: &Cluster, has_config_get: bool) {
     cluster.all(&accepted.unwrap());
 }
 
+/// Runs in a shell what `access` prints for a configuration.
+pub(super) fn grant_access(cluster: &Cluster, config: &str) {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, config).unwrap();
+    let (_, commands) = run(&["access", "--config.file", file.path().to_str().unwrap()]);
+
+    let commands = commands.replace("redis-cli ", &format!("{} ", cluster.cli_program()));
+    let output = Command::new("sh").args(["-c", &commands]).env("MONITOR_PASSWORD", "pw").output().unwrap();
+    let replies = String::from_utf8(output.stdout).unwrap();
+    assert_eq!(replies.matches(": OK").count(), 2 * cluster.nodes().len(), "{commands}{replies}");
+}
+
 pub(super) fn seed(cluster: &Cluster) -> String {
     format!("redis://monitor:pw@{}", cluster.primary(0))
 }

@@ -4,7 +4,7 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use super::command_totals::start_exact_exporter;
-use super::denied_settings::{create_user, run, seed};
+use super::denied_settings::{create_user, grant_access, seed};
 use common::exporter::Exporter;
 use common::real_servers::{Cluster, available, field, server};
 use common::samples::Samples;
@@ -196,13 +196,9 @@ fn missing_permission_is_refused_once_and_access_prints_it() {
         let line = field(&cluster.cli(node, &["INFO", "commandstats"]), "cmdstat_memory|usage").unwrap();
         assert!(line.contains("rejected_calls=1,"), "{line}");
 
-        create_user(cluster, true);
-        let file = tempfile::NamedTempFile::new().unwrap();
-        std::fs::write(&file, format!("clusters: [{{name: a, seeds: ['{}'], {ENABLED}}}]", seed(cluster)))
-            .unwrap();
-        let (_, text) = run(&["access", "--config.file", file.path().to_str().unwrap()]);
-        let line = text.lines().rfind(|line| line.starts_with("ACL SETUSER")).unwrap();
-        assert_eq!(cluster.cli(node, &Vec::from_iter(line.split(' '))), "OK");
+        cluster.cli(node, &["ACL", "DELUSER", "monitor"]);
+        let keys = format!("{ENABLED}, hot_keys: true, client_stats: true, watched_keys: [jobs]");
+        grant_access(cluster, &format!("clusters: [{{name: a, seeds: ['{}'], {keys}}}]", seed(cluster)));
 
         let allowed = start_exact_exporter(&seed(cluster), ENABLED);
         allowed

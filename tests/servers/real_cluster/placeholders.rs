@@ -32,7 +32,9 @@ fn pasted_line_creates_no_password() {
     let cluster = Cluster::of(3, 0).boot();
     let node = cluster.primary(0);
     let users = cluster.cli(node, &["ACL", "LIST"]);
-    let (_, printed) = run_shell(&format!("{PROGRAM} access && {PROGRAM} export files && cat files/acl.txt"));
+    let export =
+        format!("{PROGRAM} export files {node} >&2 && echo '```sh' && cat files/acl.txt && echo '```'");
+    let (_, printed) = run_shell(&format!("{PROGRAM} access && {export}"));
     let texts = [&printed, PAGES[0], PAGES[1], PAGES[2]].join("\n");
 
     let mut for_prompt =
@@ -51,7 +53,7 @@ fn pasted_line_creates_no_password() {
         assert!(!is_accepted, "{block}: {output}");
     }
 
-    assert!(for_prompt.len() > 30 && for_shell.len() == 3, "{for_prompt:?} {for_shell:?}");
+    assert!(for_prompt.len() > 20 && for_shell.len() == 4, "{for_prompt:?} {for_shell:?}");
     assert_eq!(cluster.cli(node, &["ACL", "LIST"]), users);
 }
 

@@ -45,18 +45,6 @@ fn run_with_config(config: &str, arguments: &[&str]) -> (Option<i32>, String) {
     run(&[arguments, &["--config.file", file.path().to_str().unwrap()]].concat())
 }
 
-/// Sends these commands to the first primary, until it accepts one. Fails if it accepts none.
-#[track_caller]
-fn run_first_accepted<'a>(cluster: &Cluster, lines: impl Iterator<Item = &'a str>) {
-    for line in lines {
-        let reply = cluster.cli(cluster.primary(0), &Vec::from_iter(line.split(' ')));
-        if reply == "OK" {
-            return;
-        }
-    }
-    panic!("the server accepts none of the commands");
-}
-
 /// The notes of `check` about watched keys that lack metrics.
 fn list_notes(config: &str) -> Vec<Value> {
     const ABOUT_CONTENTS: [&str; 3] =

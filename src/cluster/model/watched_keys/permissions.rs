@@ -12,13 +12,6 @@ pub struct AclSupport {
     pub has_no_touch: bool,
 }
 
-/// The server versions that accept different rules, oldest first.
-pub const ACL_SUPPORT: [(&str, AclSupport); 3] = [
-    ("Redis 6.2", AclSupport { has_read_patterns: false, has_no_touch: false }),
-    ("Redis 7.0", AclSupport { has_read_patterns: true, has_no_touch: false }),
-    ("Redis 7.2 and later, Valkey", AclSupport { has_read_patterns: true, has_no_touch: true }),
-];
-
 impl AclSupport {
     /// The rules that allow the commands. Only a cluster that `has_schedules` needs `ZCOUNT`.
     pub fn list_command_rules(self, has_schedules: bool) -> Vec<String> {
@@ -34,6 +27,11 @@ impl AclSupport {
             }
         }
         rules
+    }
+
+    /// The rule that allows all keys, as `MEMORY USAGE` needs for a sample.
+    pub fn choose_rule_for_all_keys(self) -> &'static str {
+        if self.has_read_patterns { "%R~*" } else { "~*" }
     }
 
     /// The rule that allows one key. It is one word for `redis-cli`, whatever the name is.
@@ -65,7 +63,7 @@ mod tests {
 
     #[test]
     fn rule_for_a_key_is_no_pattern_and_one_word() {
-        let (_, newest) = ACL_SUPPORT[2];
+        let newest = AclSupport { has_read_patterns: true, has_no_touch: true };
 
         for (name, rule) in [
             ("bull:{mail}:wait", "%R~bull:{mail}:wait"),

@@ -1,10 +1,9 @@
 //! The note that `key_prefixes` lacks permissions.
 
-use super::watched_keys::write_grant;
+use super::watched_keys::{find_acl_support, write_grant};
 use crate::checks::Note;
 use crate::checks::prelude::*;
 use rce_cluster::commands::list_key_sample_rules;
-use rce_cluster::model::server_version::Feature;
 use rce_trackers::memory::SampleDenial;
 
 pub(super) fn note_denied_samples(context: &Context<'_>) -> Option<Note> {
@@ -20,12 +19,11 @@ pub(super) fn note_denied_samples(context: &Context<'_>) -> Option<Note> {
          second command, and the servers then refuse it."
     );
 
-    let has_read_patterns =
-        view.members.iter().all(|it| it.has_feature(Feature::ReadPatterns) != Some(false));
-    let rules = Vec::from_iter(list_key_sample_rules(has_read_patterns).into_iter().map(str::to_owned));
-    let (commands, all_keys) = rules.split_at(rules.len() - 1);
+    let support = find_acl_support(view);
+    let commands = list_key_sample_rules(support.has_read_patterns);
+    let all_keys = vec![support.choose_rule_for_all_keys().to_owned()];
     let shell_commands =
-        [commands, all_keys].into_iter().filter_map(|rules| write_grant(context, user, rules));
+        [commands, all_keys].into_iter().filter_map(|rules| write_grant(context, user, &rules));
 
     let content = Finding::new(Subject::cluster(), summary);
     Some(Note { code: "key_prefixes_denied", content, shell_commands: shell_commands.collect() })

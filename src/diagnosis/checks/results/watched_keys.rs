@@ -56,11 +56,7 @@ fn note_denials(context: &Context<'_>) -> Option<Note> {
 /// If the user may already use all keys, a server refuses a rule for a key, and with it the whole command. While `TYPE` is denied, no reply
 /// shows which keys the user may use. So the rules for the keys then go into a separate command.
 fn list_grants(view: &ClusterView, refused: &Refused<'_>) -> Vec<Vec<String>> {
-    let is_everywhere = |feature| view.members.iter().all(|it| it.has_feature(feature) != Some(false));
-    let support = AclSupport {
-        has_read_patterns: is_everywhere(Feature::ReadPatterns),
-        has_no_touch: is_everywhere(Feature::NoTouch),
-    };
+    let support = find_acl_support(view);
 
     let may_lack_key = |refusal: &KeyRefusal| {
         refusal.reason == RefusalReason::DeniedKey || refusal.command == KeyCommand::Type
@@ -74,6 +70,15 @@ fn list_grants(view: &ClusterView, refused: &Refused<'_>) -> Vec<Vec<String>> {
         vec![[command_rules, key_rules].concat()]
     } else {
         vec![command_rules, key_rules]
+    }
+}
+
+/// Which rules all nodes accept.
+pub(super) fn find_acl_support(view: &ClusterView) -> AclSupport {
+    let is_everywhere = |feature| view.members.iter().all(|it| it.has_feature(feature) != Some(false));
+    AclSupport {
+        has_read_patterns: is_everywhere(Feature::ReadPatterns),
+        has_no_touch: is_everywhere(Feature::NoTouch),
     }
 }
 

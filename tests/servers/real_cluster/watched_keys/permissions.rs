@@ -2,11 +2,8 @@
 
 use serde_json::{Value, json};
 
-use super::{
-    LENGTH, PENDING, find_length, list_notes, run_first_accepted, run_with_config, set_slow_interval,
-    write_config,
-};
-use crate::real_cluster::denied_settings::{create_user, seed};
+use super::{LENGTH, PENDING, find_length, list_notes, set_slow_interval, write_config};
+use crate::real_cluster::denied_settings::{create_user, grant_access, seed};
 use common::exporter::Exporter;
 use common::real_servers::{Cluster, available, cli, cli_program, server};
 use common::streams::fill_stream;
@@ -29,12 +26,9 @@ fn user_of_access_reads_only_the_lengths_of_these_keys() {
     let cluster = Cluster::of(1, 0).boot();
     let node = cluster.primary(0);
     fill_stream(&cluster, node, "orders");
-    create_user(&cluster, true);
     let config = write_config(&seed(&cluster), &KEYS);
 
-    let (_, page) = run_with_config(&config, &["access"]);
-    let lines = page.lines().rev().filter(|line| line.starts_with("ACL SETUSER monitor +type"));
-    run_first_accepted(&cluster, lines);
+    grant_access(&cluster, &config);
 
     // The saved user must not keep the server from starting.
     assert_eq!(cluster.cli(node, &["CONFIG", "REWRITE"]), "OK");

@@ -2,10 +2,8 @@
 
 use serde_json::{Value, json};
 
-use super::{
-    LENGTH, PENDING, list_all_notes, run_first_accepted, run_with_config, start_exporter, write_config,
-};
-use crate::real_cluster::denied_settings::{create_user, seed};
+use super::{LENGTH, PENDING, list_all_notes, run_with_config, start_exporter, write_config};
+use crate::real_cluster::denied_settings::{create_user, grant_access, seed};
 use common::exporter::{CLUSTER, Exporter};
 use common::real_servers::{Cluster, available, cli_program, server};
 use common::streams::fill_stream;
@@ -77,17 +75,12 @@ fn only_a_schedule_needs_a_further_permission() {
 
     let as_key = write_config(&seed(&cluster), &["delayed"]);
     let as_schedule = write_schedules(&seed(&cluster), &["delayed"]);
-    let grant = |config: &str| {
-        let (_, page) = run_with_config(config, &["access"]);
-        let lines = page.lines().rev().filter(|line| line.ends_with("~delayed"));
-        run_first_accepted(&cluster, lines);
-    };
 
-    grant(&as_key);
+    grant_access(&cluster, &as_key);
     assert_eq!(list_all_notes(&as_key), [json!(null); 0]);
     assert_eq!(find_keys(&list_all_notes(&as_schedule), "watched_keys_denied"), "\"delayed\"");
 
-    grant(&as_schedule);
+    grant_access(&cluster, &as_schedule);
     assert_eq!(list_all_notes(&as_schedule), [json!(null); 0]);
 }
 
