@@ -25,11 +25,11 @@ use rce_cluster::model::read_failure::ReadFailure;
 use rce_cluster::model::time::MonotonicTime;
 use rce_cluster::parse::ParseCache;
 use rce_cluster::parse::blocked_clients::BlockedClients;
-use rce_cluster::parse::client_names::ConnectionsByName;
 use rce_cluster::parse::latency_histogram::CommandHistogram;
 use rce_cluster::parse::slow_log::SlowLog;
 use rce_diagnosis::checks::{CheckResult, Context};
 use rce_diagnosis::problems::Problems;
+use rce_trackers::connections::ClientLists;
 use rce_trackers::failover::ClientListResult;
 use rce_trackers::load::HotSlot;
 use rce_trackers::membership::SeparateClusters;
@@ -167,9 +167,9 @@ impl History {
         self.trackers.commands.add_histograms(node, histograms);
     }
 
-    /// Stores the connections of a node, for the next polls.
-    pub fn add_client_list(&mut self, node: NodeId, list: ConnectionsByName) {
-        self.trackers.client_groups.add_list(node, list);
+    /// Stores the connections of some nodes, for the next polls.
+    pub fn add_client_lists(&mut self, lists: ClientLists) {
+        self.trackers.client_groups.add_lists(lists);
     }
 
     /// Stores the samples of the keys of all shards, for the next polls.

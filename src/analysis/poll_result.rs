@@ -11,7 +11,7 @@ use crate::alerts::{Alert, FormerAlert, NodeFinding, OpenProblem};
 use crate::history::History;
 use crate::incidents::{Incident, PollFacts, WatchedTime};
 use crate::signals::{ClusterSignals, SignalSeries, SignalSources};
-use rce_cluster::commands::Replies;
+use rce_cluster::commands::{OptIns, Replies};
 use rce_cluster::model::address::AddressTranslator;
 use rce_cluster::model::check_limits::{Expect, Limits};
 use rce_cluster::model::client_failures::ClientFailures;
@@ -55,6 +55,8 @@ pub struct AnalysisSettings {
     pub overrides: BTreeMap<String, CheckSettings>,
     /// Whether the series by command are left out of the metrics.
     pub hides_command_stats: bool,
+    /// The optional reads that the configuration turns on.
+    pub opt_ins: OptIns,
 }
 
 /// One poll of one cluster, with the results of all checks. It never changes once published, so readers need no lock.
@@ -100,6 +102,8 @@ pub struct PollResult {
     pub remaining_work: Vec<Arc<Incident>>,
     /// Whether the series by command are left out of the metrics.
     pub hides_command_stats: bool,
+    /// The optional reads that the configuration turns on.
+    pub opt_ins: OptIns,
     /// The configured owner and environment.
     pub labels: ClusterLabels,
     /// The alerts that were due when the owner or the environment changed.
@@ -268,6 +272,7 @@ pub fn analyze_snapshots(
         limits: limits.clone(),
         labels: settings.labels.clone(),
         hides_command_stats: settings.hides_command_stats,
+        opt_ins: settings.opt_ins,
         lag_limits: checks::list_lag_limits(&context),
         redundancy: count_survived_failures(&context),
         notes: checks::notes(&context),

@@ -9,6 +9,7 @@ pub mod connections;
 pub mod counter_rates;
 pub mod counters;
 pub mod data_loss;
+pub mod earlier_states;
 pub mod failover;
 pub mod forecasts;
 pub mod histogram;
@@ -32,6 +33,7 @@ pub mod settings;
 pub mod slots;
 pub mod statistics;
 mod summary;
+mod usage_age;
 pub mod watched_keys;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -338,7 +340,7 @@ impl Trackers {
             stalls: self.load.stalls.all.clone(),
             ping_times: self.ping_times.update(view),
             commands: self.commands.update(view, &requests),
-            client_groups: self.client_groups.update(view),
+            clients: self.client_groups.update(view),
             key_prefixes: self.key_prefixes.update(view),
             requests,
             request_errors: self.requests.sum_errors(),

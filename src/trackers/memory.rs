@@ -15,4 +15,4 @@ pub(super) use fullest_slots::FullestSlotTracker;
 pub use hit_rates::HitRate;
 pub(super) use hit_rates::HitRateTracker;
 pub(super) use key_prefixes::KeyPrefixTracker;
-pub use key_prefixes::{KeyPrefixes, LeadingPrefix, PrefixGrowth, PrefixUsage, SampleDenial, SampleRound};
+pub use key_prefixes::{KeyPrefixes, LeadingPrefix, PrefixUsage, SampleDenial, SampleRound};

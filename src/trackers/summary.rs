@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::bus_queues::BusQueue;
-use super::connections::{ClientGroups, NewConnections};
+use super::connections::{Clients, NewConnections};
 use super::counter_rates::CounterRates;
 use super::data_loss::{
     Absence, ClientWrites, DataLoss, Flushes, KeptKeys, KeyHistory, MinorLoss, MovedLoss, OrphanedKeys,
@@ -111,7 +111,7 @@ pub struct HistorySummary {
     /// The calls and durations of each command in the whole cluster.
     pub commands: Arc<CommandTotals>,
     /// The connections of the whole cluster by user and name; empty without `client_stats`.
-    pub client_groups: ClientGroups,
+    pub clients: Clients,
     /// The keys of the whole cluster by prefix; empty without `key_prefixes`.
     pub key_prefixes: Arc<KeyPrefixes>,
     /// The requests of applications, by index of the member.

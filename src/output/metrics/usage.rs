@@ -11,7 +11,7 @@ const CLIENT_LABELS: &[&str] = &["user", "client_name"];
 pub(super) static METRICS: &[Metric] = &[
     Metric::gauge(
         "client_connections",
-        "Connections to all nodes by user and client name, with * in the place of ids; only with client_stats enabled (CLIENT LIST)",
+        "Connections to all nodes that reply, by user and client name, with * in the place of ids; only with client_stats enabled (CLIENT LIST)",
         ClusterBy(CLIENT_LABELS, |result, emit| emit_clients(result, |group| Some(group.connections), emit)),
     ),
     Metric::counter(
@@ -52,7 +52,7 @@ pub(super) static METRICS: &[Metric] = &[
 ];
 
 fn emit_clients(result: &PollResult, read: fn(&ClientGroup) -> Option<u64>, emit: &mut EmitSample<'_>) {
-    for (name, group) in &result.history.client_groups {
+    for (name, group) in &result.history.clients.groups {
         if let Some(value) = read(group) {
             emit(&[("user", &name.user), ("client_name", &name.name)], value.into());
         }

@@ -23,5 +23,6 @@ pub fn analysis_settings(cluster: &Cluster, interval: Duration) -> AnalysisSetti
         expect: cluster.expect,
         overrides: cluster.checks.clone(),
         hides_command_stats: !cluster.command_stats,
+        opt_ins: cluster.opt_ins,
     }
 }

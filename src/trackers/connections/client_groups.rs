@@ -9,8 +9,10 @@ use std::time::Duration;
 
 use itertools::Itertools;
 
+use super::node_clients::{LeadingClient, ListedClients, NodeClients};
 use crate::counters::count_growth;
-use crate::per_node::PerNode;
+use crate::per_node::PerProcess;
+use crate::usage_age::choose_max_age;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::time::MonotonicTime;
@@ -33,47 +35,76 @@ pub struct ClientGroup {
     last_connected_at: MonotonicTime,
 }
 
-pub type ClientGroups = BTreeMap<ClientName, ClientGroup>;
+type ClientGroups = BTreeMap<ClientName, ClientGroup>;
 
-/// What is kept of the last list of a node.
+/// The lists of the nodes that were read after one poll.
 #[derive(Clone, Debug, Default)]
-struct ListedClients {
-    /// The number of connections in each group.
-    connections: BTreeMap<ClientName, u64>,
-    /// The id of each connection with its commands, ascending.
-    commands: Vec<(u64, u64)>,
+pub struct ClientLists {
+    pub by_node: BTreeMap<NodeId, ConnectionsByName>,
+    pub listed_at: MonotonicTime,
+    /// The usual time until the next lists.
+    pub interval: Duration,
+}
+
+#[derive(Clone, Debug, Default)]
+pub struct Clients {
+    /// The connections of the nodes that reply.
+    pub groups: ClientGroups,
+    pub leading: BTreeMap<NodeId, LeadingClient>,
 }
 
 #[derive(Clone, Debug, Default)]
 pub struct ClientGroupTracker {
-    new_lists: Vec<(NodeId, ConnectionsByName)>,
-    nodes: PerNode<ListedClients>,
+    /// The newest lists, until a poll applies them; `None` before the first ones.
+    lists: Option<ClientLists>,
+    nodes: PerProcess<NodeClients>,
     groups: ClientGroups,
 }
 
 impl ClientGroupTracker {
-    pub fn add_list(&mut self, node: NodeId, list: ConnectionsByName) {
-        self.new_lists.push((node, list));
+    pub fn add_lists(&mut self, lists: ClientLists) {
+        self.lists = Some(lists);
     }
 
-    /// Applies the new lists, and returns the groups. They have the connections of the nodes that reply.
-    pub(crate) fn update(&mut self, view: &ClusterView) -> ClientGroups {
-        let lists = std::mem::take(&mut self.new_lists);
-        self.place_names(&lists, view.polled_at);
-        for (node, list) in lists {
-            self.apply_list(node, list);
+    /// Applies the new lists, and counts the connections. Those of a node without a recent list count as `other`.
+    pub(crate) fn update(&mut self, view: &ClusterView) -> Clients {
+        let Some(lists) = &mut self.lists else { return Clients::default() };
+        let listed_at = lists.listed_at;
+        let max_age = choose_max_age(lists.interval);
+        let mut new_lists = std::mem::take(&mut lists.by_node);
+        let now = view.polled_at;
+
+        self.place_names(&new_lists, now);
+        for group in self.groups.values_mut() {
+            group.connections = 0;
         }
 
-        self.nodes.forget_departed(view);
-        self.sum_connections(view);
-        self.groups.retain(|_, group| view.polled_at.duration_since(group.last_connected_at) <= IDLE_TIME);
-        self.groups.clone()
+        let groups = &mut self.groups;
+        let leading = self.nodes.update(view, |clients, node| {
+            clients.list.take_if(|list| now.duration_since(list.listed_at) >= max_age);
+            if let Some(list) = new_lists.remove(&node.member.id) {
+                clients.add_list(count_commands(groups, list, listed_at, clients.list.as_ref()));
+            }
+
+            let Some(list) = &clients.list else {
+                let connections = node.amount("connected_clients").min(u32::MAX.into());
+                add_connections(groups, &ClientName::new(OTHER, OTHER), connections, now);
+                return None;
+            };
+            for (name, connections) in &list.connections {
+                add_connections(groups, name, *connections, now);
+            }
+            clients.find_leading()
+        });
+
+        groups.retain(|_, group| now.duration_since(group.last_connected_at) <= IDLE_TIME);
+        Clients { groups: groups.clone(), leading }
     }
 
     /// Gives groups to the new names in these lists, first to those with the most connections.
-    fn place_names(&mut self, lists: &[(NodeId, ConnectionsByName)], now: MonotonicTime) {
+    fn place_names(&mut self, lists: &BTreeMap<NodeId, ConnectionsByName>, now: MonotonicTime) {
         let mut new_names = BTreeMap::<&ClientName, u64>::new();
-        for (name, connections) in lists.iter().flat_map(|(_, list)| list) {
+        for (name, connections) in lists.values().flatten() {
             if !self.groups.contains_key(name) {
                 *new_names.entry(name).or_default() += connections.count;
             }
@@ -112,55 +143,37 @@ impl ClientGroupTracker {
         self.groups.remove(&name);
         true
     }
-
-    /// Replaces the last list of a node, and adds the commands since that list to the groups. All commands of a new connection count.
-    /// A list that follows one without ids counts as a first one, because it cannot show which connections are new.
-    fn apply_list(&mut self, node: NodeId, list: ConnectionsByName) {
-        let earlier = self.nodes.remove(&node).filter(ListedClients::has_ids);
-        let mut listed = ListedClients::default();
-
-        for (name, connections) in list {
-            let name = choose_group(&self.groups, &name);
-            let group = self.groups.entry(name.clone()).or_default();
-            for (id, commands) in &connections.commands {
-                let growth = earlier.as_ref().map_or(0, |it| count_growth(*commands, it.find_commands(*id)));
-                group.commands = Some(growth.saturating_add(group.commands.unwrap_or(0)));
-            }
-
-            *listed.connections.entry(name).or_default() += connections.count;
-            listed.commands.extend(connections.commands);
-        }
-
-        listed.commands.sort_unstable();
-        self.nodes.insert(node, listed);
-    }
-
-    fn sum_connections(&mut self, view: &ClusterView) {
-        for group in self.groups.values_mut() {
-            group.connections = 0;
-        }
-
-        let replying = self.nodes.iter().filter(|(id, _)| view.replying_node(**id).is_some());
-        for (name, connections) in replying.flat_map(|(_, listed)| &listed.connections) {
-            let name = choose_group(&self.groups, name);
-            let group = self.groups.entry(name).or_default();
-            group.connections += connections;
-            group.last_connected_at = view.polled_at;
-        }
-    }
 }
 
-impl ListedClients {
-    /// Whether the list has the ids of its connections. The stand-in for a node that was not listed has only their number.
-    fn has_ids(&self) -> bool {
-        self.connections.is_empty() || !self.commands.is_empty()
+/// Adds the commands since the `earlier` list of a node to the groups, and returns what is kept of the new list. All commands of a new
+/// connection count. A first list adds none, because it cannot show which connections are new.
+fn count_commands(
+    groups: &mut ClientGroups,
+    list: ConnectionsByName,
+    listed_at: MonotonicTime,
+    earlier: Option<&ListedClients>,
+) -> ListedClients {
+    let mut listed = ListedClients { listed_at, ..ListedClients::default() };
+    for (name, connections) in list {
+        let name = choose_group(groups, &name);
+        let group = groups.entry(name.clone()).or_default();
+        for (id, commands) in &connections.commands {
+            let growth = earlier.map_or(0, |it| count_growth(*commands, it.find_commands(*id)));
+            group.commands = Some(growth.saturating_add(group.commands.unwrap_or(0)));
+        }
+
+        *listed.connections.entry(name).or_default() += connections.count;
+        listed.commands.extend(connections.commands);
     }
 
-    /// The commands of a connection; 0 if it was not listed.
-    fn find_commands(&self, id: u64) -> u64 {
-        let position = self.commands.binary_search_by_key(&id, |(id, _)| *id);
-        position.map_or(0, |position| self.commands[position].1)
-    }
+    listed.commands.sort_unstable();
+    listed
+}
+
+fn add_connections(groups: &mut ClientGroups, name: &ClientName, connections: u64, now: MonotonicTime) {
+    let group = groups.entry(choose_group(groups, name)).or_default();
+    group.connections += connections;
+    group.last_connected_at = now;
 }
 
 /// The group in which the connections with a name count: its own, else the rest of its user, else the rest of all users.

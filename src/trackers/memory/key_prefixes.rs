@@ -12,6 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::key_sampler::SampleResult;
+use crate::usage_age::choose_max_age;
 use growth::PrefixHistory;
 use labels::Labels;
 use rce_cluster::model::cluster_view::ClusterView;
@@ -20,13 +21,10 @@ use rce_cluster::model::read_failure::ReadFailure;
 use rce_cluster::model::slots::SlotSet;
 use shard_samples::combine_samples;
 
-pub use growth::{LeadingPrefix, PrefixGrowth};
+pub use growth::LeadingPrefix;
 
 /// The estimates use the samples of at most this many rounds.
 const ROUNDS: usize = 4;
-
-/// A sample is dropped at this age, or after two slow intervals if they are longer.
-const MAX_AGE: Duration = Duration::from_secs(120);
 
 /// The name for the keys of which no prefix has a label.
 const OTHER: &str = "other";
@@ -121,7 +119,7 @@ impl KeyPrefixTracker {
             samples.push(sample);
         }
 
-        self.max_age = MAX_AGE.max(round.interval.saturating_mul(2));
+        self.max_age = choose_max_age(round.interval);
         self.denial = round.denial;
         self.has_new_round = true;
     }

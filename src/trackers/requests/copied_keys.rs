@@ -11,7 +11,7 @@ use rce_cluster::model::key_sample::MAX_SCANS;
 /// The commands that copy a key, each with the lookups that a tool sends for that key.
 const LOOKUPS: [(&str, &[&str]); 2] = [("dump", &["scan", "pttl", "pexpiretime"]), ("restore", &["exists"])];
 
-/// About the fewest keys that a sample with all its calls of `SCAN` measures.
+/// About the fewest keys that a sample with all its calls of `SCAN` measures. The smaller samples of large clusters need fewer calls.
 const MEASURED_KEYS_PER_SAMPLE: f64 = 300.0;
 
 /// Counts the copies of keys that the server has refused or redirected.
@@ -30,7 +30,10 @@ pub(super) fn remove_lookups_of_tools(commands: &mut [Calls<'_>]) {
     // Redis 6.2 has one line for all subcommands.
     let measured_keys = count_calls(commands, &["memory|usage", "memory"]);
     let samples = (measured_keys / MEASURED_KEYS_PER_SAMPLE).ceil();
-    remove_calls(commands, &["scan"], measured_keys.min(samples * MAX_SCANS as f64));
+    let lists_slots = count_calls(commands, &["cluster|getkeysinslot"]) > 0.0;
+    if !lists_slots {
+        remove_calls(commands, &["scan"], measured_keys.min(samples * MAX_SCANS as f64));
+    }
     remove_calls(commands, &["pexpiretime"], measured_keys);
 
     // A user without the permission has one such call rejected in a sample.

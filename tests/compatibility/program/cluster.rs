@@ -21,6 +21,7 @@ use rce_cluster::parse::client_names::parse_client_names;
 use rce_cluster::parse::latency_histogram::{Bucket, CommandHistogram};
 use rce_cluster::parse::parse_slow_log;
 use rce_output::metrics::{SampleSource, all_metrics};
+use rce_trackers::connections::ClientLists;
 use rce_trackers::failover::FailoverTraffic;
 use rce_trackers::forecasts::{Forecast, Resource, Usage, UsageDetail};
 use rce_trackers::memory::SampleRound;
@@ -133,9 +134,10 @@ fn add_reads_between_polls(history: &mut History, primary: &Member, calls: u64) 
     history.add_histograms(primary.id, &[CommandHistogram { command: "get".to_owned(), buckets }]);
 
     let clients = format!("id=1 name=shop flags=N user=default tot-cmds={calls}\n");
-    history.add_client_list(primary.id, parse_client_names(clients.as_bytes()));
-
     let taken_at = history.last_view.as_ref().map(|view| view.polled_at).unwrap_or_default();
+    let by_node = [(primary.id, parse_client_names(clients.as_bytes()))].into();
+    history.add_client_lists(ClientLists { by_node, listed_at: taken_at, interval: Duration::ZERO });
+
     let slots = SlotSet::all();
     let mut sample = KeySample { taken_at, slots, memory: 200_000, knows_ttls: true, ..KeySample::default() };
     sample

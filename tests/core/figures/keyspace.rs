@@ -104,28 +104,32 @@ impl Keyspace {
             .info(node, "used_memory_dataset", &(bytes - count * outside_dataset).to_string())
     }
 
-    /// Samples each primary that has replied to a poll. Returns the number of calls.
+    /// Samples each primary that has replied to a poll. Returns how often each node has run each command.
     pub(super) fn take_samples(
         &mut self,
         view: &ClusterView,
         history: &mut History,
         random: &mut Random,
         find_access: impl Fn(NodeId) -> Access,
-    ) -> usize {
+    ) -> BTreeMap<(NodeId, CommandId), u64> {
         let mut round = SampleRound { interval: SLOW_INTERVAL, ..SampleRound::default() };
-        let mut calls = 0;
+        let mut calls = BTreeMap::new();
         for node in view.owners().filter_map(|owner| view.replying_node(owner.id)) {
             let id = node.member.id;
             let primaries = view.owners().count();
             let settings = SampleSettings { separator: ":".into(), primaries, random: random.draw_share() };
             let mut position = self.positions.remove(&id).unwrap_or_default();
-            let mut primary =
-                Primary { keyspace: self, slots: &node.member.slots, access: find_access(id), calls: 0 };
+            let mut primary = Primary {
+                keyspace: self,
+                slots: &node.member.slots,
+                access: find_access(id),
+                calls: BTreeMap::new(),
+            };
 
             let sampler = KeySampler::new(node, view.polled_at, settings);
             let result = sampler.run(&mut primary, &mut position).now_or_never().unwrap();
 
-            calls += primary.calls;
+            calls.extend(primary.calls.into_iter().map(|(command, count)| ((id, command), count)));
             round.add_result(Arc::clone(&node.member.shard), result);
             self.positions.insert(id, position);
         }
@@ -138,7 +142,7 @@ struct Primary<'a> {
     keyspace: &'a Keyspace,
     slots: &'a SlotSet,
     access: Access,
-    calls: usize,
+    calls: BTreeMap<CommandId, u64>,
 }
 
 impl Primary<'_> {
@@ -193,7 +197,7 @@ impl SampledNode for Primary<'_> {
             return Err(failure);
         }
 
-        self.calls += calls.len();
+        *self.calls.entry(id).or_default() += calls.len() as u64;
         Ok(calls.iter().map(|arguments| Arc::new(self.reply(id, arguments))).collect())
     }
 }

@@ -3,6 +3,8 @@
 //!
 //! `world.rs` draws what happens to the nodes. Each kind of figure has a file with a [`Figures`], and an entry in [`list_figures`].
 
+mod clients;
+mod commands;
 mod keyspace;
 mod prefix_rules;
 mod prefixes;
@@ -25,6 +27,9 @@ use world::{POLL_INTERVAL, World};
 /// The polls of one run: eight minutes.
 const POLLS: usize = 32;
 
+/// The polls whose truths are at most two minutes old.
+const RECENT_POLLS: u32 = 9;
+
 /// One kind of figure, with its workload and its truth.
 trait Figures {
     /// Lets the applications work for the time of one poll.
@@ -33,10 +38,10 @@ trait Figures {
     /// Adds what the workload shows in the replies to a poll.
     fn add_to_replies(&self, world: &World, cluster: Cluster) -> Cluster;
 
-    /// Does the reads that follow a slow poll.
+    /// Does the reads that follow a poll.
     fn read_between_polls(
         &mut self,
-        world: &World,
+        world: &mut World,
         view: &ClusterView,
         history: &mut History,
         random: &mut Random,
@@ -49,14 +54,18 @@ trait Figures {
     fn judge_run(&self) -> Result<(), String>;
 }
 
-fn list_figures(random: &mut Random) -> Vec<Box<dyn Figures>> {
-    vec![Box::new(prefixes::Prefixes::new(random))]
+fn list_figures(world: &World, random: &mut Random) -> Vec<Box<dyn Figures>> {
+    vec![
+        Box::new(prefixes::Prefixes::new(random)),
+        Box::new(commands::Commands::new(world, random)),
+        Box::new(clients::Clients::default()),
+    ]
 }
 
 fn run(seed: u64) -> Result<(), String> {
     let mut random = Random::new(seed);
     let mut world = World::draw(&mut random);
-    let mut all_figures = list_figures(&mut random);
+    let mut all_figures = list_figures(&world, &mut random);
     let mut analyzer = Analyzer::new();
     analyzer.setup.interval = POLL_INTERVAL;
 
@@ -72,9 +81,7 @@ fn run(seed: u64) -> Result<(), String> {
         let scrape = samples(&result);
         for figures in &mut all_figures {
             figures.judge(&world, &scrape).map_err(|wrong| format!("{wrong}\n{world}"))?;
-            if world.is_slow_poll() {
-                figures.read_between_polls(&world, &result.view, &mut analyzer.history, &mut random);
-            }
+            figures.read_between_polls(&mut world, &result.view, &mut analyzer.history, &mut random);
         }
     }
     all_figures.iter().try_for_each(|figures| figures.judge_run())

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use rce_analysis::poll_result::PollResult;
-use rce_cluster::commands::CommandId;
+use rce_cluster::commands::{CommandId, OptIns};
 use rce_cluster::model::read_failure::ReadFailure;
 use rce_output::status::render_cluster_page;
 
@@ -27,7 +27,7 @@ struct SampledCluster {
     random: Random,
     polls: u32,
     /// The calls of the last round.
-    calls: usize,
+    calls: u64,
 }
 
 impl SampledCluster {
@@ -61,9 +61,9 @@ impl SampledCluster {
         }
 
         let result = self.analyzer.analyze_without_replays(&cluster.replies());
+        let history = &mut self.analyzer.history;
         self.calls =
-            self.keys
-                .take_samples(&result.view, &mut self.analyzer.history, &mut self.random, |_| self.access);
+            self.keys.take_samples(&result.view, history, &mut self.random, |_| self.access).values().sum();
         if polls > 1 { self.poll(polls - 1) } else { Arc::new(result) }
     }
 }
@@ -257,4 +257,19 @@ fn table_keeps_its_largest_rows_and_one_for_the_rest() {
     for row in ["other", "5 more prefixes", "not explained"] {
         assert!(table.contains(row), "{row}: {table}");
     }
+}
+
+#[test]
+fn page_names_the_settings_that_are_off() {
+    let read_page = |opt_ins| {
+        let mut analyzer = Analyzer::new();
+        analyzer.setup.opt_ins = opt_ins;
+        render_cluster_page(&to_status(&analyzer.poll(&Cluster::healthy(3, 1))))
+    };
+
+    let by_default = read_page(OptIns::default());
+    let with_prefixes = read_page(OptIns { key_prefixes: true, ..OptIns::default() });
+
+    assert!(by_default.contains("key_prefixes: true") && by_default.contains("client_stats: true"));
+    assert!(!with_prefixes.contains("key_prefixes: true") && with_prefixes.contains("client_stats: true"));
 }

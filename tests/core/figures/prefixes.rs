@@ -7,11 +7,11 @@ use rce_cluster::commands::CommandId;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::read_failure::ReadFailure;
 
-use super::Figures;
 use super::keyspace::{Access, Keyspace};
 use super::random::Random;
 use super::workloads::{FAMILIES, change_keys, import_keys};
 use super::world::{Condition, World};
+use super::{Figures, RECENT_POLLS};
 use common::samples::Samples;
 use common::simulated_cluster::Cluster;
 
@@ -19,9 +19,6 @@ const KEYS: &str = "rediscluster_key_prefix_keys";
 const BYTES: &str = "rediscluster_key_prefix_memory_bytes";
 const WITHOUT_TTL: &str = "rediscluster_key_prefix_memory_without_ttl_bytes";
 const UNEXPLAINED: &str = "rediscluster_shard_unexplained_memory_bytes";
-
-/// The polls whose truths are at most two minutes old.
-const RECENT_POLLS: usize = 9;
 
 /// The keys of each primary on which the manual counts. With long names, they are fewer.
 const SAMPLED_KEYS: f64 = 500.0;
@@ -131,14 +128,18 @@ impl Prefixes {
         sums.collect()
     }
 
-    fn judge_parts(&self, scrape: &Samples) -> Result<(), String> {
+    fn judge_parts(&self, world: &World, scrape: &Samples) -> Result<(), String> {
+        // Keys that were written during a sample can count as if they had the TTLs of the earlier ones.
+        let is_torn = self.torn_at > 0 && world.poll <= self.torn_at + 2;
+        let metrics: &[_] = if is_torn { &[KEYS, BYTES] } else { &[KEYS, BYTES, WITHOUT_TTL] };
+
         let labels = Vec::from_iter(scrape.all(KEYS, &[]).map(|(labels, _)| labels["prefix"].as_str()));
         for label in labels.iter().copied() {
             if label != "other" && !FAMILIES.iter().any(|family| begins_with(family.prefix, label)) {
                 return Err(format!("the label {label:?} is no prefix of an application"));
             }
 
-            for metric in [KEYS, BYTES, WITHOUT_TTL] {
+            for metric in metrics.iter().copied() {
                 let Some(figure) = scrape.find(metric, &[("prefix", label)]) else { continue };
                 let truths = self.list_truths(metric, |family| find_label(family, &labels) == label);
                 check_range(&format!("{metric} of {label}"), figure, &truths, Amount::measure_error)?;
@@ -230,7 +231,7 @@ impl Figures for Prefixes {
         }
 
         self.truths.push_back(self.measure_truth(world));
-        if self.truths.len() > RECENT_POLLS {
+        if self.truths.len() > RECENT_POLLS as usize {
             self.truths.pop_front();
         }
     }
@@ -244,32 +245,41 @@ impl Figures for Prefixes {
 
     fn read_between_polls(
         &mut self,
-        world: &World,
+        world: &mut World,
         view: &ClusterView,
         history: &mut History,
         random: &mut Random,
     ) {
+        world.sample_calls.clear();
+        if !world.is_slow_poll() {
+            return;
+        }
+
         if random.has_chance(0.1) {
             self.changes.push(format!("after {}: {}", world.poll, change_keys(&mut self.keyspace, random)));
             self.torn_at = world.poll;
         }
 
-        let cluster = world.to_cluster();
         let refused = (!self.may_read_ttls).then_some((CommandId::ExpiryTime, ReadFailure::Denied));
-        self.keyspace.take_samples(view, history, random, |id| {
-            match world.shards.iter().find(|shard| cluster.id(&shard.primary) == id).unwrap().condition {
-                Condition::Healthy => Access { refused, ..Access::FREE },
-                Condition::Full => Access { refused, reply_limit: 32 << 10 },
-                _ => Access { refused: Some((CommandId::DbSize, ReadFailure::Failed)), ..Access::FREE },
-            }
+        let find_shard = |id| world.shards.iter().find(|shard| world.find_id(&shard.primary) == id).unwrap();
+        let calls = self.keyspace.take_samples(view, history, random, |id| match find_shard(id).condition {
+            Condition::Healthy => Access { refused, ..Access::FREE },
+            Condition::Full => Access { refused, reply_limit: 32 << 10 },
+            _ => Access { refused: Some((CommandId::DbSize, ReadFailure::Failed)), ..Access::FREE },
         });
+
+        let name_calls = |((node, command), count): ((_, CommandId), _)| {
+            (find_shard(node).primary.clone(), command.definition().args.join("|").to_lowercase(), count)
+        };
+        world.sample_calls = calls.into_iter().map(name_calls).collect();
     }
 
     fn judge(&mut self, world: &World, scrape: &Samples) -> Result<(), String> {
         let mut result = self.judge_presence(world, scrape);
         if scrape.all(KEYS, &[]).count() > 0 {
             self.scrapes_with_figures += 1;
-            result = result.and_then(|()| self.judge_sums(scrape)).and_then(|()| self.judge_parts(scrape));
+            result =
+                result.and_then(|()| self.judge_sums(scrape)).and_then(|()| self.judge_parts(world, scrape));
         }
         result.map_err(|wrong| format!("{wrong}\nkeys: {:?}", self.changes))
     }

@@ -3,6 +3,7 @@
 use std::fmt;
 use std::time::Duration;
 
+use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::slots::{SLOT_COUNT, SlotSet};
 
 use super::random::Random;
@@ -40,6 +41,8 @@ pub(super) struct World {
     pub(super) poll: u32,
     /// The last poll before which a node was disturbed, or slots have moved.
     pub(super) disturbed_at: u32,
+    /// The node, the command and the number of the calls that the samples of keys have sent since the last poll.
+    pub(super) sample_calls: Vec<(String, String, u64)>,
     cluster: Cluster,
     events: Vec<String>,
 }
@@ -61,7 +64,15 @@ impl World {
                 healthy_at: 0,
             }
         });
-        Self { server, shards: shards.collect(), poll: 0, disturbed_at: 0, cluster, events: Vec::new() }
+        Self {
+            server,
+            shards: shards.collect(),
+            poll: 0,
+            disturbed_at: 0,
+            sample_calls: Vec::new(),
+            cluster,
+            events: Vec::new(),
+        }
     }
 
     pub(super) fn is_slow_poll(&self) -> bool {
@@ -115,6 +126,15 @@ impl World {
         self.cluster = self.cluster.clone().assign(&self.shards[target].primary, first..=last);
         self.disturbed_at = self.poll;
         self.events.push(format!("{}: slots {moved} move to {}", self.poll, self.shards[target].primary));
+    }
+
+    /// The name of each node, with its condition.
+    pub(super) fn list_nodes(&self) -> impl Iterator<Item = (&str, Condition)> {
+        self.shards.iter().flat_map(|it| [(&*it.primary, it.condition), (&*it.replica, Condition::Healthy)])
+    }
+
+    pub(super) fn find_id(&self, node: &str) -> NodeId {
+        self.cluster.id(node)
     }
 
     /// The index of the shard of each slot.

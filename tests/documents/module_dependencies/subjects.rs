@@ -197,6 +197,8 @@ const DIRECT_FIELDS: &[&str] = &[
     "fullest_slots",
     // From samples, which the tracker drops when they are old. Without it, no prefix is named, and a note about permissions is missing.
     "key_prefixes",
+    // From lists, which the tracker drops when they are old. Without it, no client is named.
+    "clients",
 ];
 
 /// Fields of the history of which checks may read only some parts directly.

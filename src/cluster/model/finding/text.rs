@@ -29,6 +29,13 @@ impl Finding {
         self
     }
 
+    /// Puts a sentence before the other details, because a notification that is too long loses its end.
+    #[must_use]
+    pub fn with_first_details(mut self, sentence: String) -> Self {
+        let others = std::mem::replace(&mut self.details, sentence);
+        self.with_details(others)
+    }
+
     /// Replaces the headline, and removes the details.
     #[must_use]
     pub fn with_headline(self, headline: impl Into<String>) -> Self {

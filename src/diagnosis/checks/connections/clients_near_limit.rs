@@ -3,6 +3,7 @@
 //! either. From Valkey 9.2 on, `maxclients-reserved` of them are for clients in `priority-subnets`: others are rejected
 //! earlier. The exporter's own probes do not count as rejected connections.
 
+use super::leading_client::with_leading_client;
 use super::new_connections::is_at_connection_limit;
 use crate::checks::framework::setting_change::{SettingChange, with_changes};
 use crate::checks::prelude::*;
@@ -150,6 +151,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         .with_evidence("replicas", Count(replicas))
         .with_evidence("bus_links", Count(bus))
         .with_optional_evidence("rejected", rejected.map(PerSecond));
+    let finding = with_leading_client(context, finding, node.member);
 
     if is_at_connection_limit(context, node.member) {
         return describe_full_node(context, finding, node.member).into();

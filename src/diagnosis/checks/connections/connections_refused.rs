@@ -13,6 +13,7 @@
 //! While this alert is due, the alerts about the connection limit and the certificate of the primary are held back.
 
 use super::clients_near_limit::{estimate_maxclients, with_higher_limit};
+use super::leading_client::with_leading_client;
 use super::new_connections::{
     ConnectFailure, ConnectionRefusal, find_connect_failure, find_new_connections, find_refusal,
     is_at_connection_limit,
@@ -97,14 +98,16 @@ fn evaluate_owner(context: &Context<'_>, owner: &Member) -> Option<Finding> {
         }
         ConnectionRefusal::NoDescriptors => {
             let id = find_new_connections(context, owner).process_id;
-            finding
+            with_leading_client(context, finding, owner)
                 .in_situation("no_descriptors")
                 .with_word("PID", id.map_or("PID".to_owned(), |id| id.to_string()))
                 .with_word("OPEN_FILES", estimate_maxclients(context, owner).saturating_add(SPARE_FILES))
         }
-        ConnectionRefusal::LimitReached(rate) => with_higher_limit(context, finding, owner)
-            .in_situation("limit_reached")
-            .with_evidence("rejected", PerSecond(rate)),
+        ConnectionRefusal::LimitReached(rate) => {
+            with_higher_limit(context, with_leading_client(context, finding, owner), owner)
+                .in_situation("limit_reached")
+                .with_evidence("rejected", PerSecond(rate))
+        }
         ConnectionRefusal::ProtectedMode(rate) => {
             finding.in_situation("protected_mode").with_evidence("rejected", PerSecond(rate))
         }

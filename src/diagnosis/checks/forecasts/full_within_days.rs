@@ -1,6 +1,7 @@
 //! A resource of a node reaches its limit within a week, or the writes during a full sync exceed the output buffer already. The
 //! method is that of `trackers/forecasts/usage_series.rs`. Without enough history or certainty the check is clear.
 
+use crate::checks::connections::with_leading_client;
 use crate::checks::memory::{find_much_data, with_growth, with_large_data, with_steps_for_buffer};
 use crate::checks::prelude::*;
 use rce_cluster::model::formats::format_percent;
@@ -85,6 +86,7 @@ pub(super) fn build_finding(context: &Context<'_>, forecast: &Forecast) -> Optio
 
     Some(match usage.resource {
         Resource::Memory | Resource::HostMemory => with_steps_for_memory(context, finding, usage, limit),
+        Resource::Connections => with_leading_client(context, finding, member).with_word("SETTING", limit),
         _ => finding.with_word("SETTING", limit),
     })
 }

@@ -6,16 +6,15 @@ use rce_trackers::memory::{LeadingPrefix, PrefixUsage};
 /// Up to this share of a prefix's memory, an exception from "with a TTL" or "without a TTL" is not mentioned.
 const EXCEPTIONS: f64 = 0.02;
 
-/// Names the prefix that has grown most on a primary, or else its largest one. The sentence comes first in the details, because a
-/// notification that is too long loses its end.
-pub(super) fn with_leading_prefix(context: &Context<'_>, mut finding: Finding, node: Node<'_>) -> Finding {
+/// Names the prefix that has grown most on a primary, or else its largest one.
+pub(super) fn with_leading_prefix(context: &Context<'_>, finding: Finding, node: Node<'_>) -> Finding {
     let leading = context.history.key_prefixes.leading.get(&node.member.shard);
     let Some(LeadingPrefix { usage, growth }) = leading else { return finding };
 
     let rank = match growth {
         Some(growth) => format!(
             "which grew most: by {} in {}",
-            format_bytes(growth.bytes as u64),
+            format_bytes(growth.amount as u64),
             format_seconds(context.view.polled_at.seconds_since(growth.since))
         ),
         None => "its largest".to_owned(),
@@ -27,12 +26,11 @@ pub(super) fn with_leading_prefix(context: &Context<'_>, mut finding: Finding, n
         usage.prefix.replace('"', "'")
     );
 
-    let details = std::mem::replace(&mut finding.details, sentence);
     finding
-        .with_details(details)
+        .with_first_details(sentence)
         .with_evidence("key_prefix", usage.prefix.as_str())
         .with_evidence("key_prefix_memory", Bytes(usage.bytes as u64))
-        .with_optional_evidence("key_prefix_growth", growth.map(|growth| Bytes(growth.bytes as u64)))
+        .with_optional_evidence("key_prefix_growth", growth.map(|growth| Bytes(growth.amount as u64)))
         .with_optional_evidence("key_prefix_without_ttl", usage.bytes_without_ttl.map(|it| Bytes(it as u64)))
 }
 

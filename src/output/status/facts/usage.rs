@@ -50,7 +50,7 @@ impl<'a> Usage<'a> {
         let history = &result.history;
 
         let mut clients = Vec::new();
-        for (name, group) in history.client_groups.iter().filter(|(_, group)| group.connections > 0) {
+        for (name, group) in history.clients.groups.iter().filter(|(_, group)| group.connections > 0) {
             clients.push(ClientUse { user: &name.user, name: &name.name, connections: group.connections });
         }
         clients.sort_by_key(|client| Reverse(client.connections));

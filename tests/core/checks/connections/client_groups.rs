@@ -1,12 +1,16 @@
 //! The limits of the series by user and client name.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use crate::checks::timeline::Timeline;
 use common::analyzed_replies::samples;
 use common::samples::Samples;
+use common::scenario::CheckedPoll;
 use common::simulated_cluster::Cluster;
 use rce_cluster::parse::client_names::parse_client_names;
+use rce_trackers::connections::ClientLists;
 
 const CONNECTIONS: &str = "rediscluster_client_connections";
 const COMMANDS: &str = "rediscluster_client_commands_total";
@@ -20,12 +24,23 @@ fn format_row(id: usize, user: &str, name: &str, commands: u64) -> String {
     format!("id={id} name={name} flags=N user={user} tot-cmds={commands}\n")
 }
 
-/// Lists these connections on the first primary, and returns the metrics of the next poll.
-fn list(timeline: &mut Timeline, rows: impl IntoIterator<Item = String>) -> Samples {
-    let cluster = Cluster::healthy(3, 1);
+/// Lists these connections on the first primary and none on the other nodes, and polls.
+fn list_and_poll(timeline: &mut Timeline, rows: impl IntoIterator<Item = String>) -> CheckedPoll {
     let reply = String::from_iter(rows);
-    timeline.analyzer.history.add_client_list(cluster.id("m1"), parse_client_names(reply.as_bytes()));
-    samples(&Arc::new(timeline.poll(&cluster, 1).0))
+    let cluster = Cluster::healthy(3, 1).info("m1", "connected_clients", &reply.lines().count().to_string());
+    let cluster = cluster.info("m1", "maxclients", "1000");
+
+    let mut by_node =
+        BTreeMap::from_iter(cluster.names().iter().map(|name| (cluster.id(name), Default::default())));
+    by_node.insert(cluster.id("m1"), parse_client_names(reply.as_bytes()));
+    let history = &mut timeline.analyzer.history;
+    let listed_at = history.last_view.as_ref().map_or(cluster.time(), |view| view.polled_at);
+    history.add_client_lists(ClientLists { by_node, listed_at, interval: Duration::from_secs(30) });
+    timeline.poll(&cluster, 1)
+}
+
+fn list(timeline: &mut Timeline, rows: impl IntoIterator<Item = String>) -> Samples {
+    samples(&Arc::new(list_and_poll(timeline, rows).0))
 }
 
 fn list_names(samples: &Samples) -> Vec<String> {
@@ -80,13 +95,58 @@ fn commands_count_by_connection_and_stay_when_it_ends() {
 }
 
 #[test]
-fn commands_do_not_count_again_after_a_list_without_ids() {
+fn commands_do_not_count_again_after_a_node_was_not_listed() {
     let mut timeline = Timeline::new();
     let pool = |commands| [format_row(1, "shop", "pool", commands)];
     let count = |samples: Samples| samples.value(COMMANDS, &[("user", "shop")]);
     list(&mut timeline, pool(9000));
-    list(&mut timeline, ["name=other flags=N user=other\n".to_owned()]);
+    let unlisted = samples(&Arc::new(timeline.poll(&Cluster::healthy(3, 1), 25).0));
 
+    assert_eq!(unlisted.value(CONNECTIONS, &[("user", "shop")]), 0.0);
     assert_eq!(count(list(&mut timeline, pool(9000))), 0.0);
     assert_eq!(count(list(&mut timeline, pool(9007))), 7.0);
+}
+
+/// Lists connections with these names until a finding can open, and returns the details of the finding about the first primary.
+fn describe_connections(timeline: &mut Timeline, counts: &[(&str, usize)]) -> String {
+    let names = counts.iter().flat_map(|(name, count)| std::iter::repeat_n(*name, *count));
+    let rows = names.enumerate().map(|(id, name)| format_row(id, "shop", name, 1));
+    for _ in 0..6 {
+        list(timeline, rows.clone());
+    }
+
+    let poll = list_and_poll(timeline, rows);
+    poll.findings("clients_near_limit").iter().map(|finding| finding.details.clone()).collect()
+}
+
+#[test]
+fn finding_names_the_client_that_grew_and_not_the_largest() {
+    let mut timeline = Timeline::new();
+    describe_connections(&mut timeline, &[("checkout", 600), ("worker-7", 10)]);
+
+    let text = describe_connections(&mut timeline, &[("checkout", 600), ("worker-7", 330)]);
+
+    let named = "has 330 connections of the client \"worker-*\" (user \"shop\"), which grew most: by 320 in ";
+    assert!(text.contains(named), "{text}");
+}
+
+#[test]
+fn finding_names_the_largest_client_if_none_was_seen_to_grow() {
+    let text = describe_connections(&mut Timeline::new(), &[("", 900), ("worker-7", 30)]);
+
+    assert!(
+        text.contains("900 connections of the user \"shop\" without a client name, which has the most."),
+        "{text}"
+    );
+}
+
+#[test]
+fn finding_blames_no_client_if_all_grew_alike() {
+    let mut timeline = Timeline::new();
+    let names = ["cart", "mail", "search", "shop", "worker"];
+    describe_connections(&mut timeline, &names.map(|name| (name, 20)));
+
+    let text = describe_connections(&mut timeline, &names.map(|name| (name, 190)));
+
+    assert!(text.starts_with("That is more than"), "{text}");
 }
