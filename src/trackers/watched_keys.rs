@@ -2,6 +2,7 @@
 //! show what applications do.
 
 mod group_history;
+mod group_progress;
 mod key_request;
 mod key_tracker;
 mod node_permissions;

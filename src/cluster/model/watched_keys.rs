@@ -181,6 +181,10 @@ pub struct ConsumerGroup {
     /// Seconds for which the polls have shown unread entries and no read; 0 without unread entries, and `None` if it is unknown whether
     /// the group has any.
     pub not_reading_seconds: Option<f64>,
+    /// Seconds for which the group has had unread or pending entries, and has neither read nor acknowledged one.
+    pub stalled_seconds: f64,
+    /// Whether the server counts lags, but not that of this group. It would report 0 for a group that has read the newest entry.
+    pub has_uncounted_lag: bool,
 }
 
 impl ConsumerGroup {

@@ -35,6 +35,7 @@ fn parse_group(group: &Reply) -> Option<ConsumerGroup> {
         consumers: count("consumers"),
         pending,
         lag: count("lag"),
+        has_uncounted_lag: group.get("lag").is_some_and(|lag| lag.unsigned().is_none()),
         oldest_pending_age: (pending == Some(0)).then_some(0.0),
         last_delivered: group.get("last-delivered-id").and_then(Reply::text).and_then(EntryId::parse),
         entries_read: count("entries-read"),

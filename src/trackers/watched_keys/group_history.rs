@@ -1,9 +1,10 @@
-//! Derives from the lag of one consumer group how many entries were removed before the group read them, and since when it does not read.
+//! Derives from the lag of one consumer group how many entries were removed before the group read them.
 //!
 //! Redis 7.0 and Valkey report as lag all entries that were added and not read. Example: with a lag of 4000 and a length of 1000, 3000 were
 //! removed unread. Valkey drops them from the lag when the group reads on, and Redis 7.0 keeps them in it for ever. Later versions of Redis
 //! limit the lag to the length, which only shows that the group has reached the oldest entry.
 
+use super::group_progress::{GroupProgress, StreamState};
 use rce_cluster::model::time::{MonotonicTime, WallTime};
 use rce_cluster::model::watched_keys::{ConsumerGroup, EntryId};
 
@@ -13,18 +14,6 @@ const MIN_BACKLOG: u64 = 100;
 
 /// Seconds by which the estimated time of a server can be wrong.
 const CLOCK_TOLERANCE: f64 = 0.5;
-
-/// A stream at the moment at which its groups were listed.
-pub(super) struct StreamState {
-    /// The number of entries; `None` if the exporter is not allowed to read it.
-    pub(super) length: Option<u64>,
-    /// Whether the lags of the server contain the entries that were removed unread.
-    pub(super) has_removed_in_lag: bool,
-    /// Whether the server drops the removed entries from the lag when the group reads on.
-    pub(super) corrects_lag: bool,
-    pub(super) polled_at: MonotonicTime,
-    pub(super) server_time: WallTime,
-}
 
 /// What the earlier polls have shown of one group.
 #[derive(Clone, Debug, Default)]
@@ -39,10 +28,7 @@ pub(super) struct GroupHistory {
     removed: Option<u64>,
     removed_at: Option<MonotonicTime>,
     at_oldest_entry_since: Option<MonotonicTime>,
-    /// The least length of the stream since the group last read an entry.
-    min_length_since_read: Option<u64>,
-    /// The first poll that showed unread entries since the group last read an entry.
-    unread_since: Option<MonotonicTime>,
+    progress: GroupProgress,
 }
 
 /// The counters of a group in one reply.
@@ -61,6 +47,7 @@ impl GroupHistory {
         self.count_removed_entries(group, stream, has_moved);
         self.last_delivered = group.last_delivered;
 
+        let reported_lag = group.lag;
         group.lag = group.lag.map(|lag| lag.saturating_sub(self.excess));
         if group.lag == Some(0) || self.excess == 0 {
             self.doubtful_lag = None;
@@ -72,31 +59,7 @@ impl GroupHistory {
         group.removed_unread = self.removed;
         group.removed_at = self.removed_at;
         group.is_at_oldest_entry = self.follow_oldest_entry(group, stream, has_moved);
-        group.not_reading_seconds = self.follow_reads(group, stream, has_moved);
-    }
-
-    /// Returns the seconds for which the group has had unread entries and has read none; `None` if it is unknown whether it has any. The
-    /// number of consumers cannot show a dead worker, because a server keeps listing it.
-    fn follow_reads(&mut self, group: &ConsumerGroup, stream: &StreamState, has_moved: bool) -> Option<f64> {
-        if has_moved {
-            self.min_length_since_read = None;
-            self.unread_since = None;
-        }
-        self.min_length_since_read = self.min_length_since_read.into_iter().chain(stream.length).min();
-
-        if group.lag == Some(0) || stream.length == Some(0) {
-            self.unread_since = None;
-            return Some(0.0);
-        }
-
-        // Where the server does not know the lag, a stream that has grown since the last read proves that entries are unread.
-        if group.lag.is_none() && stream.length? <= self.min_length_since_read? {
-            self.unread_since = None;
-            return None;
-        }
-
-        let since = *self.unread_since.get_or_insert(stream.polled_at);
-        Some(stream.polled_at.seconds_since(since))
+        self.progress.update(group, reported_lag, stream);
     }
 
     fn count_removed_entries(&mut self, group: &ConsumerGroup, stream: &StreamState, has_moved: bool) {

@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use super::group_history::StreamState;
+use super::group_progress::StreamState;
 use super::node_permissions::{NodePermissions, parse_refusal};
 use super::read_targets::{ReadTarget, Redirect, find_owner};
 use super::schedule_tracker::ScheduleTracker;

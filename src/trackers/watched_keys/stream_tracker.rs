@@ -6,7 +6,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::group_history::{GroupHistory, StreamState};
+use super::group_history::GroupHistory;
+use super::group_progress::StreamState;
 use rce_cluster::model::reply::Reply;
 use rce_cluster::model::time::MonotonicTime;
 use rce_cluster::model::watched_keys::key_commands::{KeyArguments, KeyCall, KeyCommand};

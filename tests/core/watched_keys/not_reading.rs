@@ -42,20 +42,21 @@ fn list_red_lines(keys: Vec<WatchedKey>) -> Vec<String> {
 fn group_needs_attention_after_five_minutes_with_unread_entries_and_no_read() {
     let producer_goes_on = |poll| Key::Group { length: 500 + poll, read: 500, lag: poll, delivered: 0 };
     let producer_has_stopped = |_| Key::Group { length: 540, read: 500, lag: 40, delivered: 0 };
-    let lag_is_unknown = |poll| Key::Group { length: 500 + poll, read: UNKNOWN, lag: UNKNOWN, delivered: 0 };
+    // The stream is at its MAXLEN, so its length shows no new entry.
+    let lag_is_unknown = |_| Key::Group { length: 500, read: UNKNOWN, lag: UNKNOWN, delivered: 0 };
 
     assert_eq!(list_red_lines(poll_stream(POLLS, producer_goes_on)), [""; 0]);
     assert_eq!(
         list_red_lines(poll_stream(POLLS + 1, producer_goes_on)),
-        ["group workers: has read nothing for 5 min (61 unread)"]
+        ["group workers: has read and acknowledged nothing for 5 min (61 unread)"]
     );
     assert_eq!(
         list_red_lines(poll_stream(POLLS, producer_has_stopped)),
-        ["group workers: has read nothing for 5 min (40 unread)"]
+        ["group workers: has read and acknowledged nothing for 5 min (40 unread)"]
     );
     assert_eq!(
-        list_red_lines(poll_stream(POLLS + 1, lag_is_unknown)),
-        ["group workers: has read nothing for 5 min (lag unknown)"]
+        list_red_lines(poll_stream(POLLS, lag_is_unknown)),
+        ["group workers: has read and acknowledged nothing for 5 min (lag unknown)"]
     );
 }
 
@@ -64,11 +65,14 @@ fn idle_group_and_slow_group_need_no_attention() {
     type StreamAt = fn(i64) -> Key;
     let cases: [(&str, StreamAt); 5] = [
         ("idle", |_| Key::Group { length: 500, read: 500, lag: 0, delivered: 0 }),
-        ("idle with an unknown lag", |_| Key::Group {
-            length: 500,
-            read: UNKNOWN,
-            lag: UNKNOWN,
-            delivered: 0,
+        ("reads and trims every 30 s", |poll| {
+            let reads = poll / 6;
+            Key::Group {
+                length: 40 * (poll % 6),
+                read: 240 * reads,
+                lag: 40 * (poll % 6),
+                delivered: reads as u64,
+            }
         }),
         ("first entry after a long pause", |poll| {
             let lag = poll / (2 * POLLS);
@@ -90,19 +94,46 @@ fn idle_group_and_slow_group_need_no_attention() {
 }
 
 #[test]
+fn worker_that_died_before_the_exporter_started_shows_after_a_minute() {
+    // The servers' clock is an hour past the last delivered entry.
+    let poll_late = |last: i64, stream_at: fn(i64) -> Key| {
+        let mut cluster = SimulatedKeys::new(vec![("orders".to_owned(), Key::Missing)]);
+        for _ in 0..720 {
+            cluster.poll();
+        }
+        let polls = (0..=last).map(|poll| {
+            cluster.keys.insert("orders".to_owned(), stream_at(poll));
+            cluster.poll()
+        });
+        list_red_lines(Vec::from_iter(polls).pop().unwrap())
+    };
+    let dead = |_| Key::Group { length: 540, read: 500, lag: 40, delivered: 0 };
+    let works_through_old_entries = |poll| Key::Group {
+        length: 540,
+        read: 500 + poll / 9,
+        lag: 40 - poll / 9,
+        delivered: poll as u64 / 9,
+    };
+
+    assert_eq!(poll_late(11, dead), [""; 0]);
+    assert_eq!(
+        poll_late(12, dead),
+        ["group workers: has read and acknowledged nothing for 61 min (40 unread)"]
+    );
+    assert_eq!(poll_late(30, works_through_old_entries), [""; 0]);
+}
+
+#[test]
 fn each_red_line_names_its_reason() {
     let mut keys = poll_stream(0, |_| Key::Stream(1));
     let polled_at = analyze(&Cluster::healthy(3, 1)).0.view.polled_at;
     let group =
         |name: &str, lag| ConsumerGroup { name: name.into(), lag: Some(lag), ..ConsumerGroup::default() };
     let exported = vec![
-        ConsumerGroup { consumers: Some(0), ..group("a", 6) },
-        ConsumerGroup { oldest_pending_age: Some(900.0), ..group("b", 5) },
-        ConsumerGroup { is_at_oldest_entry: true, ..group("c", 4) },
-        ConsumerGroup { removed_at: Some(polled_at), ..group("d", 3) },
-        ConsumerGroup { not_reading_seconds: Some(600.0), is_at_oldest_entry: true, ..group("e", 2) },
-        ConsumerGroup { consumers: Some(0), ..group("f", 1) },
-        group("g", 0),
+        ConsumerGroup { removed_at: Some(polled_at), ..group("loses", 3) },
+        ConsumerGroup { stalled_seconds: 900.0, pending: Some(1), ..group("hangs", 0) },
+        ConsumerGroup { stalled_seconds: 400.0, pending: Some(1), ..group("long job", 0) },
+        ConsumerGroup { oldest_pending_age: Some(900.0), is_at_oldest_entry: true, ..group("catches up", 9) },
     ];
     let groups = StreamGroups::Listed { count: exported.len(), exported };
     keys[0].contents = KeyContents::Stream { length: Some(9), groups };
@@ -110,12 +141,8 @@ fn each_red_line_names_its_reason() {
     assert_eq!(
         list_red_lines(keys),
         [
-            "group a: has no consumer (6 unread, 0 consumers)",
-            "group b: has not acknowledged an old entry (5 unread, the oldest added 15 min ago)",
-            "group c: is behind by the whole stream (4 unread)",
-            "group d: has lost entries (3 unread)",
-            "group e: has read nothing for 10 min, and is behind by the whole stream (2 unread)",
-            "and 2 more groups, such as one that has no consumer",
+            "group loses: has lost entries (3 unread)",
+            "group hangs: has read and acknowledged nothing for 15 min (0 unread, 1 pending)",
         ]
     );
 }

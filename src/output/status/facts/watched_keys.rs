@@ -11,11 +11,10 @@ use rce_cluster::model::watched_keys::{ConsumerGroup, KeyContents, StreamGroups,
 /// Consumer groups that are shown for one stream, at most.
 const MAX_GROUPS: usize = 5;
 
-/// The age of a pending entry, in seconds, from which its group counts as stuck. The example alert rule in the manual has the same limit.
-const STUCK_SECONDS: f64 = 600.0;
-
-/// Seconds with unread entries and without a read, from which a group needs attention. The manual has an example rule with the same limit.
-const NOT_READING_SECONDS: f64 = 300.0;
+/// Seconds without progress from which a group with unread entries needs attention, and one that has only pending entries. The second
+/// may be a long job. The example rules in the manual have the same limits.
+const UNREAD_SECONDS: f64 = 300.0;
+const PENDING_SECONDS: f64 = 600.0;
 
 /// The state of a key or of a consumer group, in the order in which they are shown.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -161,17 +160,10 @@ fn describe_groups(groups: &[ConsumerGroup], count: usize, now: MonotonicTime) -
 /// Lists why a group needs attention. Each reason continues a sentence whose subject is the group.
 fn list_problems(group: &ConsumerGroup, now: MonotonicTime) -> Vec<String> {
     let mut problems = Vec::new();
-    if let Some(seconds) = group.not_reading_seconds.filter(|seconds| *seconds >= NOT_READING_SECONDS) {
-        problems.push(format!("has read nothing for {}", format_seconds(seconds)));
-    }
-    if group.consumers == Some(0) && group.lag.is_some_and(|lag| lag > 0) {
-        problems.push("has no consumer".to_owned());
-    }
-    if group.oldest_pending_age.is_some_and(|age| age > STUCK_SECONDS) {
-        problems.push("has not acknowledged an old entry".to_owned());
-    }
-    if group.is_at_oldest_entry {
-        problems.push("is behind by the whole stream".to_owned());
+    let has_unread = group.not_reading_seconds.is_some_and(|seconds| seconds > 0.0);
+    if group.stalled_seconds >= if has_unread { UNREAD_SECONDS } else { PENDING_SECONDS } {
+        problems
+            .push(format!("has read and acknowledged nothing for {}", format_seconds(group.stalled_seconds)));
     }
     if group.has_recent_loss(now) {
         problems.push("has lost entries".to_owned());
