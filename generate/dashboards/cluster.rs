@@ -168,13 +168,16 @@ fn find_ended_problems() -> String {
 }
 
 fn list_totals() -> Vec<Panel> {
+    let count_keys = |keys| sum(ALL, max("redis_node, db", format!("{keys}{OF_PRIMARIES}")));
+
     vec![
         tile("Total keys", TOTAL)
-            .about("Keys of all primaries that own slots and reply.")
-            .query(sum(ALL, max("redis_node, db", format!("@node_keys{OF_PRIMARIES}")))),
+            .about("Keys of all primaries that own slots and reply, and those of them that never expire.")
+            .series("All", count_keys("@node_keys"))
+            .series("Without TTL", count_keys("(@node_keys - @node_keys_expiring)")),
         tile("Total memory", BYTES)
-            .about("Used memory of all nodes that reply, replicas included.")
-            .query(sum(ALL, max(NODE, "@node_memory_used_bytes"))),
+            .about("Used memory of all primaries that own slots and reply.")
+            .query(sum(ALL, max(NODE, format!("@node_memory_used_bytes{OF_PRIMARIES}")))),
         tile("Total clients", TOTAL)
             .about("Connections of clients to all nodes that reply.")
             .query(sum(ALL, max(NODE, "@node_clients_connected"))),

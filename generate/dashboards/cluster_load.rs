@@ -16,14 +16,13 @@ pub(super) fn list_overview() -> Vec<Panel> {
             .if_empty("No requests known"),
         graph("Client wait by shard", SECONDS)
             .about(
-                "How long a client waits for a fast command, measured with PINGs over two minutes or more. \
-                 A shard has the name of its primary, and a replica with readers has its own lines. If a \
+                "The p99 of the wait for a fast command, measured with PINGs over two minutes or more. \
+                 A shard has the name of its primary, and a replica with readers has its own line. If a \
                  line rises together with *Duration by command*, that command blocks this shard. If it \
                  rises alone, look at the busy share, the host and the network. If all lines stay flat \
                  while an application is slow, it does not wait for a blocked server.",
             )
-            .series("p99 {{name}}", add_names(client_wait(0.99, "$__rate_interval", NODE)))
-            .series_as(Look::Thin, "p50 {{name}}", add_names(client_wait(0.5, "$__rate_interval", NODE)))
+            .series("{{name}}", add_names(client_wait(0.99, "$__rate_interval", NODE)))
             .runbooks(&["node_slow", "node_stalled"])
             .if_empty("unknown without stall_pings"),
         graph("Duration by command, p99", SECONDS)
@@ -35,6 +34,7 @@ pub(super) fn list_overview() -> Vec<Panel> {
             )
             .series("{{command}}", find_command_durations())
             .runbooks(&["node_stalled"])
+            .without_last_value()
             .if_empty("No durations known"),
         graph("Memory by shard", BYTES)
             .about("Memory that each primary has allocated. The red line is the lowest maxmemory, if any is set.")
@@ -72,6 +72,7 @@ pub(super) fn list_causes() -> Vec<Panel> {
         graph("Costliest command by node", PERCENT)
             .about("The command on which each node spends the most time: 100 % is its main thread.")
             .series("{{command}} on {{name}}", add_names(costliest))
+            .without_last_value()
             .runbooks(&["node_saturated"])
             .if_empty("No requests known"),
         graph("Busy share by node", PERCENT)
@@ -136,6 +137,12 @@ fn build_peak_table() -> Panel {
         .width(8)
 }
 
+/// The query for the share of the waits up to a bound of their histogram, in seconds.
+fn find_share_within(bound: &str) -> String {
+    let within = read_slow_rate(&format!(r#"@node_ping_seconds_bucket{{le="{bound}"}}"#));
+    format!("{} / {} >= 0", sum(ALL, within), sum(ALL, read_slow_rate("@node_ping_seconds_count")))
+}
+
 pub(super) fn list_details() -> Vec<Panel> {
     vec![
         graph("Requests by node", RATE)
@@ -164,10 +171,15 @@ pub(super) fn list_details() -> Vec<Panel> {
             .nodes(peak(NODE, "@node_response_seconds"))
             .series_as(Look::Dots, "{{redis_node}} stall", stall_length(NODE))
             .runbooks(&["node_slow"]),
-        graph("Hit rate by node", PERCENT)
-            .about("Share of the lookups that found their key.")
-            .nodes(find_hit_rate(|counter| rate(NODE, counter)))
-            .if_empty("No lookups known")
+        graph("Waits within an objective", PERCENT)
+            .about(
+                "Share of the PINGs to all nodes that got their reply within each time. For an objective such \
+                 as 99 % within 10 ms, that line should stay above 99 %. A dead node adds no waits.",
+            )
+            .series("1 ms", find_share_within("0.001"))
+            .series("10 ms", find_share_within("0.01"))
+            .series("100 ms", find_share_within("0.1"))
+            .if_empty("unknown without stall_pings")
             .lowest_first(),
         graph("Connections by node", COUNT)
             .about("Connections of clients. Those of replicas and of the cluster bus do not count.")
@@ -179,6 +191,7 @@ pub(super) fn list_details() -> Vec<Panel> {
                  of the exporter.",
             )
             .series("{{command}}", sum("command", peak("redis_node, command", COMMAND_TIME)))
+            .without_last_value()
             .runbooks(&["node_saturated"]),
         graph("Time by activity", PERCENT)
             .about(
@@ -202,18 +215,19 @@ pub(super) fn list_details() -> Vec<Panel> {
 
 const CLIENT: &str = "user, client_name";
 const CLIENT_LEGEND: &str = "{{client_name}} ({{user}})";
+const WITHOUT_EXPORTERS: &str = r#"{client_name!="redis-cluster-exporter"}"#;
 const NO_PREFIX: &str = "unknown: needs key_prefixes";
 
 pub(super) fn list_usage() -> Vec<Panel> {
     let graphs = [
         graph("Connections by client", COUNT)
-            .about("Connections to all nodes by client name and user, with * in the place of ids.")
-            .series(CLIENT_LEGEND, peak(CLIENT, "@client_connections"))
+            .about("Connections to all nodes by client name and user, with * in the place of ids. Those of the exporter are left out.")
+            .series(CLIENT_LEGEND, peak(CLIENT, &format!("@client_connections{WITHOUT_EXPORTERS}")))
             .runbooks(&["clients_near_limit"])
             .if_empty("unknown: needs client_stats"),
         graph("Commands by client", RATE)
             .about("Commands per second, without those of connections that end between two lists of clients.")
-            .series(CLIENT_LEGEND, stepped_rate(CLIENT, "@client_commands_total") + IF_SEEN)
+            .series(CLIENT_LEGEND, stepped_rate(CLIENT, &format!("@client_commands_total{WITHOUT_EXPORTERS}")) + IF_SEEN)
             .if_empty("unknown: needs client_stats, and servers that report tot-cmds"),
         graph("Memory by key prefix", BYTES)
             .about(
@@ -223,9 +237,9 @@ pub(super) fn list_usage() -> Vec<Panel> {
             .series("{{prefix}}", peak("prefix", "@key_prefix_memory_bytes"))
             .series_as(Look::Thin, "not explained", peak(ALL, "@key_prefix_unexplained_memory_bytes"))
             .if_empty(NO_PREFIX),
-        graph("Keys by prefix", COUNT)
-            .about("Keys on all primaries, estimated from samples.")
-            .series("{{prefix}}", peak("prefix", "@key_prefix_keys"))
+        graph("Memory without a TTL by key prefix", BYTES)
+            .about("Memory of the keys that never expire, estimated from samples. A line that only grows is a leak.")
+            .series("{{prefix}}", peak("prefix", "@key_prefix_memory_without_ttl_bytes"))
             .if_empty(NO_PREFIX),
     ];
     graphs.map(|graph| graph.width(6)).into()

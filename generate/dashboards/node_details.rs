@@ -49,9 +49,8 @@ pub(super) fn list_load() -> Vec<Panel> {
             .if_empty("No errors known")
             .width(6),
         graph("Requests per second", RATE)
-            .about("Requests of applications. All commands also include monitoring, logins and replication.")
-            .series("requests", rate(ALL, "@node_requests_total"))
-            .series("all commands", rate(ALL, "@node_commands_processed_total")),
+            .about("Requests of applications. Monitoring, logins and replication are left out.")
+            .series("requests", rate(ALL, "@node_requests_total")),
         graph("Connections", COUNT)
             .about("Clients, replicas and cluster bus links share the limit maxclients.")
             .series("clients", peak(ALL, "@node_clients_connected"))

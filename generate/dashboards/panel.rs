@@ -78,6 +78,7 @@ pub(super) struct Panel {
     pub(super) runbooks: Vec<&'static str>,
     pub(super) if_empty: &'static str,
     pub(super) is_low_bad: bool,
+    pub(super) has_last_value: bool,
 }
 
 /// Creates a panel that shows the present value.
@@ -100,6 +101,7 @@ pub(super) fn graph(title: &'static str, style: Style) -> Panel {
         runbooks: Vec::new(),
         if_empty: "unknown",
         is_low_bad: false,
+        has_last_value: true,
     }
 }
 
@@ -142,6 +144,11 @@ impl Panel {
     /// Lists the lowest series first in the legend.
     pub(super) fn lowest_first(self) -> Self {
         Self { is_low_bad: true, ..self }
+    }
+
+    /// Leaves the last value out of the legend, for series that end in normal operation. Grafana would show it long after their end.
+    pub(super) fn without_last_value(self) -> Self {
+        Self { has_last_value: false, ..self }
     }
 
     /// Adds a query without a legend.

@@ -160,11 +160,14 @@ fn build_graph(panel: &Panel) -> Value {
         "pointSize": 3, "showPoints": "auto", "spanNulls": false });
 
     let worst = if panel.is_low_bad { "Min" } else { "Max" };
+    let calculations = Vec::from_iter(
+        panel.has_last_value.then(|| "last".to_owned()).into_iter().chain([worst.to_lowercase()]),
+    );
     json!({
         "type": "timeseries",
         "fieldConfig": { "defaults": defaults, "overrides": override_series(panel) },
         "options": {
-            "legend": { "calcs": ["last", worst.to_lowercase()], "displayMode": "table", "placement": "bottom", "showLegend": true,
+            "legend": { "calcs": calculations, "displayMode": "table", "placement": "bottom", "showLegend": true,
                 "sortBy": worst, "sortDesc": !panel.is_low_bad },
             "tooltip": { "maxHeight": 400, "mode": "multi", "sort": "desc" },
         },

@@ -11,7 +11,6 @@ const P99_WAITS: [&str; 4] = [
     "fleet: Client wait of the slowest shard, p99 A",
     "fleet: Clusters, worst first Wait p99",
 ];
-const P50_WAITS: [&str; 2] = ["cluster: Client wait by shard B", "node: Client wait and stalls B"];
 const DURATIONS: &str = "cluster: Duration by command, p99 A";
 
 /// An hour of a histogram. In each scrape, `fast` durations are below 0.1 s, `slow` ones below 0.5 s, and `longer` ones above that.
@@ -38,7 +37,7 @@ fn slow_shard_is_not_hidden_by_a_fast_one() {
     let input = [build_pings("a", "n", [98, 2, 0], true), build_pings("a", "m", [900, 0, 0], true)].concat();
 
     assert_values(&input, "1h", &P99_WAITS.map(|at| (at, Some(0.3))));
-    assert_values(&input, "1h", &P50_WAITS.map(|at| (at, Some(0.051))));
+    assert_values(&input, "1h", &[("node: Client wait and stalls B", Some(0.051))]);
 
     let slow = format!("({}) > bool 0.1", find_query(P99_WAITS[0]));
     assert_sums(&slow, "redis_node", &input, "1h", &[("m", 0.0), ("n", 1.0)]);
@@ -185,4 +184,35 @@ fn slow_commands_are_drawn_although_the_slow_log_is_full() {
     for (time, bar) in [("30m", 0.0), ("1h", 7.0)] {
         assert_values(&input, time, &[("node: Slow commands and forks A", Some(bar))]);
     }
+}
+
+#[test]
+fn objective_counts_the_waits_of_all_nodes() {
+    let mut input =
+        [build_pings("a", "n", [80, 20, 0], true), build_pings("a", "m", [900, 0, 0], true)].concat();
+    input.push(series("node_ping_seconds_count", "redis_node='n'", "0+100x240"));
+    input.push(series("node_ping_seconds_count", "redis_node='m'", "0+900x240"));
+
+    assert_values(&input, "1h", &[("cluster: Waits within an objective C", Some(0.98))]);
+}
+
+#[test]
+fn totals_are_those_of_the_primaries_and_clients_those_of_applications() {
+    let mut input = vec![
+        series("client_connections", "client_name='redis-cluster-exporter'", "24x240"),
+        series("client_connections", "client_name='shop'", "5x240"),
+    ];
+    for (node, slots) in [("redis_node='primary'", "16384x240"), ("redis_node='replica'", "0x240")] {
+        input.push(series("node_slots_owned", node, slots));
+        input.push(series("node_keys", node, "100x240"));
+        input.push(series("node_keys_expiring", node, "70x240"));
+        input.push(series("node_memory_used_bytes", node, "9000x240"));
+    }
+
+    let expected = [
+        ("cluster: Total keys B", Some(30.0)),
+        ("cluster: Total memory A", Some(9000.0)),
+        ("cluster: Connections by client A", Some(5.0)),
+    ];
+    assert_values(&input, "1h", &expected);
 }
