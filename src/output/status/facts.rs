@@ -11,6 +11,7 @@ pub(super) mod paths;
 mod prefix_rows;
 pub(super) mod problems;
 pub(super) mod seeds;
+mod shard_order;
 pub(super) mod shard_row;
 pub(super) mod shards;
 pub(super) mod signal_words;

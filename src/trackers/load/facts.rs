@@ -266,3 +266,11 @@ pub struct NodeLoad {
     /// The slow log of the node; `None` if it was not read.
     pub slow_log: Option<SlowLog>,
 }
+
+impl NodeLoad {
+    /// The busy share over the same time as the shares of the commands, so that no command exceeds it. Without these, it is `busy`.
+    pub fn measure_busy_with_commands(&self) -> Option<f64> {
+        let Some(time) = &self.time_use else { return Some(self.busy?.share) };
+        self.busy.map(|_| time.busy.share.max(time.total()).min(1.0))
+    }
+}

@@ -92,9 +92,7 @@ impl SeriesTracker {
         for ((member, requests), load) in view.members.iter().zip(requests).zip(loads) {
             let Some(column) = columns.get(&member.shard) else { continue };
             sums[column.index].add_requests(member, requests, load);
-            if member.owns_slots() {
-                sums[column.index].add_owner(member, load.busy.map(|busy| busy.share));
-            }
+            sums[column.index].add_node(member, load);
         }
         sums.iter().map(ShardSum::to_point).collect()
     }
@@ -117,8 +115,10 @@ impl SeriesTracker {
 /// What the nodes of one shard add up to in one poll. In a split brain it has two owners.
 #[derive(Clone, Default)]
 struct ShardSum {
-    /// The response time, the longest PING and the busy share of the shard's owners; `None` if the shard has no owner.
-    owners: Option<Point>,
+    /// The figures that are the highest of the shard's owners, or of all its nodes.
+    highest: Point,
+    has_owner: bool,
+    sent_bytes: Option<f64>,
     requests: f64,
     failed: f64,
     /// Whether the requests to an owner are not known.
@@ -140,22 +140,42 @@ impl ShardSum {
         self.lacks_failures |= load.delays.may_cause_timeouts() && serves_clients(member, requests);
     }
 
-    fn add_owner(&mut self, owner: &Member, busy_ratio: Option<f64>) {
+    fn add_node(&mut self, member: &Member, load: &NodeLoad) {
+        let snapshot = member.snapshot.as_deref();
+        let longest_ping = snapshot.and_then(|it| it.pings.times.iter().max()).map(Duration::as_secs_f64);
         let mut point = Point::default();
-        let response_time = owner.snapshot.as_ref().and_then(|snapshot| snapshot.response_time);
-        point.set(Figure::Response, response_time.map(|time| time.as_secs_f64()));
-        let longest_ping = owner.snapshot.as_ref().and_then(|snapshot| snapshot.pings.times.iter().max());
-        point.set(Figure::Ping, longest_ping.map(Duration::as_secs_f64));
-        point.set(Figure::Busy, busy_ratio);
-        if owner.query_error().is_some() {
-            point.set_unreachable();
+        point.set(Figure::ShardPing, longest_ping);
+        point.set(Figure::ShardBusy, load.measure_busy_with_commands());
+        if let Some(time) = &load.time_use {
+            *self.sent_bytes.get_or_insert(0.0) += time.traffic.bytes_sent;
         }
-        self.owners = Some(self.owners.unwrap_or_default().merge(point));
+
+        if member.owns_slots() {
+            self.has_owner = true;
+            point.set(
+                Figure::Response,
+                snapshot.and_then(|it| it.response_time).map(|time| time.as_secs_f64()),
+            );
+            point.set(Figure::Ping, longest_ping);
+            point.set(Figure::Busy, load.busy.map(|busy| busy.share));
+            if member.query_error().is_some() {
+                point.set_unreachable();
+            }
+        }
+        self.highest = self.highest.merge(point);
     }
 
     fn to_point(&self) -> Point {
-        let mut point = self.owners.unwrap_or_default();
-        if self.owners.is_some() && !self.lacks_requests {
+        let mut point = self.highest;
+        // The figures of a replica alone would look like a sign of life in the row of a dead primary.
+        if point.is_up() == Some(true) {
+            point.set(Figure::SentBytes, self.sent_bytes);
+        } else {
+            point.set(Figure::ShardBusy, None);
+            point.set(Figure::ShardPing, point.get(Figure::Ping));
+        }
+
+        if self.has_owner && !self.lacks_requests {
             let has_share = self.requests > 0.0 && (self.failed > 0.0 || !self.lacks_failures);
             point.set(Figure::Requests, Some(self.requests));
             point.set(Figure::Failed, has_share.then(|| self.failed / self.requests));

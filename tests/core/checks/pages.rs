@@ -2,6 +2,7 @@
 
 mod changes;
 mod restores;
+mod shard_order;
 mod verdicts;
 
 use rce_output::status;

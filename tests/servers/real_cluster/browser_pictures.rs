@@ -53,7 +53,7 @@ fn find_bottom(browser: &Browser, selector: &str) -> f64 {
 }
 
 /// Saves the page on a desktop, up to the element `end`, if `SCREENSHOTS` is set.
-fn save_picture(browser: &Browser, name: &str, end: &str) {
+pub(super) fn save_picture(browser: &Browser, name: &str, end: &str) {
     if std::env::var_os("SCREENSHOTS").is_some() {
         let (_, width, height) = WINDOWS[0];
         browser.set_window(width, height, false);
@@ -82,9 +82,6 @@ fn first_screen_has_the_four_signals_or_the_first_command_of_a_p1() {
 
     for (name, verdict, on_first_screen, result) in situations {
         show(&browser, &render_cluster_page(&to_status(&result)));
-        if name == "healthy" {
-            save_picture(&browser, name, "#incidents");
-        }
         assert_eq!(browser.text("#verdict .badge"), verdict, "{}", browser.text("#verdict"));
 
         for (size, width, height) in WINDOWS {

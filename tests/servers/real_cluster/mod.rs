@@ -6,6 +6,7 @@ mod access;
 mod announced_addresses;
 mod browser;
 mod browser_pictures;
+mod browser_shards;
 mod client_stats;
 mod command_totals;
 mod compared_with_redis_cli;

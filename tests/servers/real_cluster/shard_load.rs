@@ -42,7 +42,7 @@ fn page_json_and_check_name_a_costly_command_on_a_replica_and_the_waits() {
 
     assert_eq!(read_shard(&exporter)["replica_commands"].as_array().unwrap().len(), 1);
     let page = read(&format!("/clusters/{CLUSTER}"));
-    for text in ["of a replica", "Longest PING", "&lt;reports&gt;", "not explained"] {
+    for text in ["on the replica", "Longest PING", "&lt;reports&gt;", "not explained"] {
         assert!(page.contains(text), "{text}");
     }
     let (_, report) = run(&["check", "--format", "text", "--exporter", &exporter.address]);

@@ -1,10 +1,10 @@
 //! The one description of a cluster, its shards and its nodes that the pages, the JSON and `check` print.
 
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::node_facts::NodeFacts;
+use super::shard_order::list_levels;
 use super::shards::{find_severities, group_by_shard};
 use rce_analysis::poll_result::PollResult;
 use rce_analysis::signals::{Signal, Signals};
@@ -15,15 +15,13 @@ use rce_cluster::model::plural::format_count;
 /// Up to this number of shards, all are shown.
 const MAX_SHARDS: usize = 8;
 
-/// Maximum number of shards with a problem that are shown of a larger cluster.
-const MAX_PROBLEM_SHARDS: usize = 5;
-
-/// Minimum number of shards that are shown of a larger cluster.
-const MIN_SHARDS: usize = 3;
+/// The least and the most shards that are shown of a larger cluster.
+const MIN_SHOWN: usize = 3;
+const MAX_SHOWN: usize = 5;
 
 pub(in crate::status) struct ClusterFacts<'a> {
     pub(in crate::status) signals: Signals,
-    /// Those with the worst problems first, and the others in the order of their slots.
+    /// Those with the worst problems first, then those that stand out most, and the others in the order of their slots.
     pub(in crate::status) shards: Vec<ShardFacts<'a>>,
 }
 
@@ -38,13 +36,15 @@ pub(in crate::status) struct ShardFacts<'a> {
     pub(in crate::status) replicas: Vec<NodeFacts<'a>>,
     pub(in crate::status) signals: Signals,
     /// The worst severity of the findings about the shard.
-    severity: Option<Severity>,
+    pub(in crate::status) severity: Option<Severity>,
+    /// How far the shard stands out from the others; 0 if it does not.
+    level: u8,
 }
 
 /// The shards that a short view shows, and the others.
 pub(in crate::status) struct ChosenShards<'a> {
-    pub(in crate::status) shown: Vec<&'a ShardFacts<'a>>,
-    pub(in crate::status) hidden: Vec<&'a ShardFacts<'a>>,
+    pub(in crate::status) shown: &'a [ShardFacts<'a>],
+    pub(in crate::status) hidden: &'a [ShardFacts<'a>],
 }
 
 impl<'a> ClusterFacts<'a> {
@@ -60,7 +60,15 @@ impl<'a> ClusterFacts<'a> {
             }
         }
 
-        shards.sort_by_key(|it| (!it.has_problem(), it.severity.unwrap_or(Severity::P3), !it.has_fault()));
+        let nodes = Vec::from_iter(shards.iter().map(|shard| (&*shard.name, shard.nodes().collect())));
+        let levels = list_levels(result, &nodes);
+        for (shard, level) in shards.iter_mut().zip(levels) {
+            shard.level = level;
+        }
+
+        shards.sort_by_key(|it| {
+            (!it.has_problem(), it.severity.unwrap_or(Severity::P3), !it.has_fault(), Reverse(it.level))
+        });
         Self { signals: signals.cluster, shards }
     }
 
@@ -75,49 +83,28 @@ impl<'a> ClusterFacts<'a> {
         expected.filter(|node| node.signals.value(signal).is_none()).count()
     }
 
-    /// Chooses the shards for a short view. Of a large cluster, these are the shards with a problem, the fullest shard, and the worst in
-    /// each of lag, fragmentation and gossip.
+    /// Chooses the shards for a short view. Of a large cluster, these are the first shards that have a problem or stand out.
     pub(in crate::status) fn choose_shards(&self) -> ChosenShards<'_> {
         if self.shards.len() <= MAX_SHARDS {
             return self.choose_all_shards();
         }
 
-        let problems = self.shards.iter().filter(|shard| shard.has_problem()).count();
-        let mut positions = BTreeSet::from_iter(0..problems.min(MAX_PROBLEM_SHARDS));
-        positions.extend(self.find_worst(|one, other| measure_memory(one) > measure_memory(other)));
-        for signal in [Signal::Lag, Signal::Fragmentation, Signal::Gossip] {
-            positions.extend(self.find_worst(|one, other| one.is_worse_than(other, signal)));
-        }
-        for position in 0..MIN_SHARDS {
-            if positions.len() < MIN_SHARDS {
-                positions.insert(position);
-            }
-        }
-
-        let mut chosen = ChosenShards { shown: Vec::new(), hidden: Vec::new() };
-        for (position, shard) in self.shards.iter().enumerate() {
-            let list = if positions.contains(&position) { &mut chosen.shown } else { &mut chosen.hidden };
-            list.push(shard);
-        }
-        chosen
+        let notable = self.shards.iter().filter(|shard| shard.has_problem() || shard.level > 0).count();
+        self.choose_first(notable.clamp(MIN_SHOWN, MAX_SHOWN))
     }
 
     /// Chooses only the first shards with a problem.
     pub(in crate::status) fn choose_shards_with_problems(&self) -> ChosenShards<'_> {
-        let problems = self.shards.iter().filter(|shard| shard.has_problem()).count();
-        let (shown, hidden) = self.shards.split_at(problems.min(MAX_PROBLEM_SHARDS));
-        ChosenShards { shown: shown.iter().collect(), hidden: hidden.iter().collect() }
+        self.choose_first(self.shards.iter().filter(|shard| shard.has_problem()).count().min(MAX_SHOWN))
     }
 
     pub(in crate::status) fn choose_all_shards(&self) -> ChosenShards<'_> {
-        ChosenShards { shown: self.shards.iter().collect(), hidden: Vec::new() }
+        self.choose_first(self.shards.len())
     }
 
-    /// Returns the position of the first shard than which no other is worse.
-    fn find_worst(&self, is_worse: impl Fn(&Signals, &Signals) -> bool) -> Option<usize> {
-        let signals = |position: usize| &self.shards[position].signals;
-        (0..self.shards.len())
-            .reduce(|worst, next| if is_worse(signals(next), signals(worst)) { next } else { worst })
+    fn choose_first(&self, count: usize) -> ChosenShards<'_> {
+        let (shown, hidden) = self.shards.split_at(count);
+        ChosenShards { shown, hidden }
     }
 }
 
@@ -154,7 +141,7 @@ impl ChosenShards<'_> {
 /// Lists the shards in the order of their slots. Their signals are still those of the primary alone.
 fn list_shards<'a>(result: &'a PollResult, signals: &[Signals]) -> Vec<ShardFacts<'a>> {
     let view = &result.view;
-    let severities = find_severities(result, Severity::P3);
+    let severities = find_severities(result);
 
     let mut shards: Vec<ShardFacts<'_>> = Vec::new();
     for shard in group_by_shard(view) {
@@ -173,6 +160,7 @@ fn list_shards<'a>(result: &'a PollResult, signals: &[Signals]) -> Vec<ShardFact
                     replicas: Vec::new(),
                     signals: node.signals,
                     severity: severities.get(&*shard.name).copied(),
+                    level: 0,
                 });
                 continue;
             }
@@ -183,9 +171,4 @@ fn list_shards<'a>(result: &'a PollResult, signals: &[Signals]) -> Vec<ShardFact
         }
     }
     shards
-}
-
-/// The used share of the memory, or the used bytes without a limit; 0 if both are unknown.
-fn measure_memory(signals: &Signals) -> f64 {
-    signals.memory.map_or(0.0, |memory| memory.share().unwrap_or(memory.used as f64))
 }

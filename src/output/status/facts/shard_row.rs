@@ -8,6 +8,9 @@ use rce_trackers::load::{CommandTime, Point};
 /// How many of a shard's most expensive commands its row shows.
 const MAX_COMMANDS: usize = 3;
 
+/// A replica is named next to the busy share if its own is higher than that of the primary by this much.
+const NOTABLE_BUSY_SHARE: f64 = 0.02;
+
 /// The load of a shard that has slots.
 pub(in crate::status) struct ShardRow<'a> {
     pub(in crate::status) shard: &'a Shard,
@@ -21,15 +24,17 @@ pub(in crate::status) struct ShardRow<'a> {
     pub(in crate::status) points: Vec<Point>,
     /// The commands that take most of the time of the primary, most first.
     pub(in crate::status) commands: &'a [CommandTime],
-    /// The commands of readers that take most of the time of a replica, most first.
-    pub(in crate::status) replica_commands: Vec<&'a CommandTime>,
+    /// The commands of readers that take most of the time of a replica, most first, each with that replica.
+    pub(in crate::status) replica_commands: Vec<(&'a CommandTime, &'a Member)>,
+    /// The replica that is far busier than the primary, if there is one.
+    pub(in crate::status) busy_replica: Option<&'a Member>,
 }
 
 impl ShardRow<'_> {
-    /// The most expensive commands of all nodes, each with whether it runs on a replica.
-    pub(in crate::status) fn list_costliest_commands(&self) -> Vec<(&CommandTime, bool)> {
-        let mut commands = Vec::from_iter(self.commands.iter().map(|command| (command, false)));
-        commands.extend(self.replica_commands.iter().map(|command| (*command, true)));
+    /// The most expensive commands of all nodes, each with its replica unless it runs on the primary.
+    pub(in crate::status) fn list_costliest_commands(&self) -> Vec<(&CommandTime, Option<&Member>)> {
+        let mut commands = Vec::from_iter(self.commands.iter().map(|command| (command, None)));
+        commands.extend(self.replica_commands.iter().map(|(command, replica)| (*command, Some(*replica))));
         commands.sort_by(|(one, _), (other, _)| other.share.total_cmp(&one.share));
         commands.truncate(MAX_COMMANDS);
         commands
@@ -59,6 +64,7 @@ pub(in crate::status) fn list_rows<'a>(
             points: series.list_points(&shard.name, steps),
             commands: &commands[..commands.len().min(MAX_COMMANDS)],
             replica_commands: list_replica_commands(result, shard),
+            busy_replica: find_busy_replica(result, shard, *index),
         });
     }
     rows
@@ -71,17 +77,38 @@ fn list_commands(result: &PollResult, index: usize) -> &[CommandTime] {
 }
 
 /// Lists the most expensive commands of a shard's replicas without the replicated writes, each with the replica on which it takes most time.
-fn list_replica_commands<'a>(result: &'a PollResult, shard: &Shard) -> Vec<&'a CommandTime> {
-    let replicas = shard.members.iter().filter(|index| !result.view.members[**index].is_primary());
-    let mut all = Vec::from_iter(replicas.flat_map(|index| list_commands(result, *index)));
-    all.sort_by(|one, other| other.share.total_cmp(&one.share));
+fn list_replica_commands<'a>(result: &'a PollResult, shard: &Shard) -> Vec<(&'a CommandTime, &'a Member)> {
+    let members = &result.view.members;
+    let mut all = Vec::new();
+    for index in shard.members.iter().filter(|index| !members[**index].is_primary()) {
+        let of_readers = list_commands(result, *index).iter().filter(|command| !command.name.is_replicated());
+        all.extend(of_readers.map(|command| (command, &members[*index])));
+    }
+    all.sort_by(|(one, _), (other, _)| other.share.total_cmp(&one.share));
 
-    let mut commands: Vec<&CommandTime> = Vec::new();
-    for command in all.into_iter().filter(|command| !command.name.is_replicated()) {
-        let is_new = commands.iter().all(|listed| listed.name != command.name);
+    let mut commands: Vec<(&CommandTime, &Member)> = Vec::new();
+    for (command, replica) in all {
+        let is_new = commands.iter().all(|(listed, _)| listed.name != command.name);
         if is_new && commands.len() < MAX_COMMANDS {
-            commands.push(command);
+            commands.push((command, replica));
         }
     }
     commands
+}
+
+fn find_busy_replica<'a>(result: &'a PollResult, shard: &Shard, primary: usize) -> Option<&'a Member> {
+    let read = |index: usize| result.history.loads.get(index)?.measure_busy_with_commands();
+    let shares = shard.members.iter().filter_map(|index| Some((*index, read(*index)?)));
+    let (busiest, share) = shares.max_by(|(_, one), (_, other)| one.total_cmp(other))?;
+    (share > read(primary)? + NOTABLE_BUSY_SHARE).then(|| &result.view.members[busiest])
+}
+
+/// Finds the node that spends most time on a command. A replica that only repeats it does not count.
+pub(super) fn find_costliest_node<'a>(result: &'a PollResult, command: &str) -> Option<&'a Member> {
+    let members = result.view.members.iter().enumerate();
+    let shares = members.filter_map(|(index, member)| {
+        let time = list_commands(result, index).iter().find(|time| *time.name == *command)?;
+        (member.is_primary() || !time.name.is_replicated()).then_some((member, time.share))
+    });
+    shares.max_by(|(_, one), (_, other)| one.total_cmp(other)).map(|(member, _)| member)
 }

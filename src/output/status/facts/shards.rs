@@ -48,14 +48,13 @@ pub(in crate::status) fn group_by_shard(view: &ClusterView) -> Vec<Shard> {
     shards
 }
 
-/// Returns the worst severity of each broken shard: one with a finding of at least the `lowest` severity, or with a node that does
-/// not reply.
-pub(in crate::status) fn find_severities(result: &PollResult, lowest: Severity) -> BTreeMap<&str, Severity> {
+/// Returns the worst severity of each broken shard: one with a finding, or with a node that does not reply.
+pub(super) fn find_severities(result: &PollResult) -> BTreeMap<&str, Severity> {
     let silent = result.view.members.iter().filter(|member| !member.is_up() && !result.view.is_pasted);
     let mut severities: BTreeMap<&str, Severity> =
         silent.map(|member| (&*member.shard, Severity::P2)).collect();
 
-    for check_result in result.problems.check_results().iter().filter(|it| it.severity <= lowest) {
+    for check_result in result.problems.check_results() {
         for finding in check_result.state.findings() {
             let members = finding.subject.nodes.iter().filter_map(|label| result.view.member_by_label(label));
             for shard in members.map(|member| &*member.shard).chain(finding.subject.shard.as_deref()) {

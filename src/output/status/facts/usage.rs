@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 
 use super::node_facts::format_quantile;
 use super::prefix_rows::list_prefix_rows;
+use super::shard_row::find_costliest_node;
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::command_kinds::format_command;
@@ -18,7 +19,7 @@ pub(in crate::status) struct Usage<'a> {
     /// The clients with connections, those with the most first.
     pub(in crate::status) clients: Vec<ClientUse<'a>>,
     pub(in crate::status) keys: &'a KeyPrefixes,
-    view: &'a ClusterView,
+    result: &'a PollResult,
 }
 
 pub(in crate::status) struct CommandUse<'a> {
@@ -55,7 +56,7 @@ impl<'a> Usage<'a> {
         }
         clients.sort_by_key(|client| Reverse(client.connections));
 
-        Self { commands: list_commands(result), clients, keys: &history.key_prefixes, view: &result.view }
+        Self { commands: list_commands(result), clients, keys: &history.key_prefixes, result }
     }
 
     /// Writes the lists that have entries, each with at most `limit` of them.
@@ -63,8 +64,13 @@ impl<'a> Usage<'a> {
         let mut tables = vec![
             UsageTable {
                 title: "Commands",
-                columns: &["Command", "Calls", "Share of time", "Mean", "p99"],
-                rows: self.commands.iter().take(limit).map(CommandUse::list_cells).collect(),
+                columns: &["Command", "Calls", "Share of time", "Mean", "p99", "Most time on"],
+                rows: self
+                    .commands
+                    .iter()
+                    .take(limit)
+                    .map(|command| command.list_cells(self.result))
+                    .collect(),
             },
             UsageTable {
                 title: "Clients",
@@ -74,12 +80,12 @@ impl<'a> Usage<'a> {
             UsageTable {
                 title: "Key prefixes",
                 columns: &["Prefix", "Keys", "Memory", "Without TTL"],
-                rows: list_prefix_rows(self.keys, self.view, limit),
+                rows: list_prefix_rows(self.keys, &self.result.view, limit),
             },
             UsageTable {
                 title: "Hot keys",
                 columns: &["Hot key", "Node", "Load"],
-                rows: list_hot_key_rows(self.view, limit),
+                rows: list_hot_key_rows(&self.result.view, limit),
             },
         ];
         tables.retain(|table| !table.rows.is_empty());
@@ -129,13 +135,14 @@ fn list_commands(result: &PollResult) -> Vec<CommandUse<'_>> {
 }
 
 impl CommandUse<'_> {
-    fn list_cells(&self) -> Vec<String> {
+    fn list_cells(&self, result: &PollResult) -> Vec<String> {
         vec![
             format_command(self.name),
             format_rate(self.calls_per_second),
             format_short_percent(self.time_ratio),
             format_short_time(self.mean_seconds),
             self.p99.map(|p99| format_quantile(p99, format_short_time)).unwrap_or_default(),
+            find_costliest_node(result, self.name).map(ToString::to_string).unwrap_or_default(),
         ]
     }
 }

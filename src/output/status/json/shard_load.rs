@@ -40,7 +40,7 @@ fn row_to_json(row: &ShardRow<'_>) -> Json {
         "slots": row.shard.slots.to_string(),
         "up": row.latest.is_up(),
         "commands": row.commands.iter().map(to_json).collect::<Json>(),
-        "replica_commands": row.replica_commands.iter().copied().map(to_json).collect::<Json>(),
+        "replica_commands": row.replica_commands.iter().map(|(command, _)| to_json(command)).collect::<Json>(),
         "history": { "up": row.points.iter().map(|point| point.is_up()).collect::<Json>() },
     });
 
@@ -51,6 +51,7 @@ fn row_to_json(row: &ShardRow<'_>) -> Json {
             Figure::Response => "response_seconds",
             Figure::Ping => "ping_max_seconds",
             Figure::Busy => "busy_ratio",
+            Figure::ShardPing | Figure::ShardBusy | Figure::SentBytes => continue,
         };
         json[key] = row.latest.get(figure).into();
         json["history"][key] = row.points.iter().map(|point| point.get(figure)).collect();

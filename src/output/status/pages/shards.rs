@@ -1,5 +1,5 @@
 //! Section "Shards" of a cluster's page: a table of all nodes, grouped by shard. Shards with a problem come first. In a large cluster,
-//! only these and the worst shard of each signal are unfolded. During a P1, only the shards with a problem are.
+//! only these and those that stand out are unfolded. During a P1, only the shards with a problem are.
 
 use std::collections::BTreeMap;
 
@@ -39,12 +39,12 @@ pub(super) fn render_section(result: &PollResult, facts: &ClusterFacts<'_>, verd
     html! {
         section #shards aria-labelledby="shards-title" {
             h2 #shards-title { "Shards" }
-            @if !is_urgent && !chosen.hidden.is_empty() { p.quiet { "Shown first: shards with a problem, the fullest shard, and the worst in each signal." } }
-            (table.render(&chosen.shown))
+            @if !is_urgent && !chosen.hidden.is_empty() { p.quiet { "Shown first: shards with a problem, and those that stand out." } }
+            (table.render(chosen.shown))
             @if let Some(hidden) = chosen.describe_hidden() {
                 // A P1 can make the other shards refuse commands, too, so they are not called free of problems.
                 @let hidden = if is_urgent { format_count(chosen.hidden.len(), "more shard") } else { hidden };
-                details #more-shards { summary { (hidden) } (table.render(&chosen.hidden)) }
+                details #more-shards { summary { (hidden) } (table.render(chosen.hidden)) }
             }
         }
     }
@@ -55,7 +55,7 @@ struct NodeRows<'a> {
 }
 
 impl NodeRows<'_> {
-    fn render(&self, shards: &[&ShardFacts<'_>]) -> Markup {
+    fn render(&self, shards: &[ShardFacts<'_>]) -> Markup {
         html! {
             div.scroll tabindex="0" role="group" aria-labelledby="shards-title" {
                 table.nodes {

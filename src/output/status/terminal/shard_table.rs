@@ -94,7 +94,7 @@ struct Column {
 }
 
 struct Cells<'a> {
-    shards: &'a [&'a ShardFacts<'a>],
+    shards: &'a [ShardFacts<'a>],
     is_pasted: bool,
     style: &'a TextOptions,
     names: NodeNames<'a>,
@@ -126,7 +126,7 @@ impl ShardTable {
         let facts = ClusterFacts::new(result);
         let chosen = if width.is_some() { facts.choose_shards() } else { facts.choose_all_shards() };
         let mut cells = Cells {
-            shards: &chosen.shown,
+            shards: chosen.shown,
             is_pasted: result.view.is_pasted,
             style,
             names: NodeNames::new(&result.view),
@@ -230,7 +230,7 @@ impl Cells<'_> {
 
         self.detail = Detail::ShortNames;
         let columns = self.write_columns();
-        let has_problem = self.shards.iter().any(|shard| shard.has_problem());
+        let has_problem = self.shards.iter().any(ShardFacts::has_problem);
         let is_needed = |it: &&Column| {
             !has_problem || it.heading == Heading::Primary || it.heading >= Heading::Fragmentation
         };

@@ -1,6 +1,6 @@
 //! The load of each shard in the last half hour, for the charts of the status page.
 //!
-//! A point takes ten bytes. The points of all shards are stored together by step, and a finished step never changes. So
+//! A point takes 16 bytes. The points of all shards are stored together by step, and a finished step never changes. So
 //! all poll results share the finished steps, and a poll copies only the current one.
 
 use std::collections::{BTreeMap, VecDeque};
@@ -29,10 +29,25 @@ pub enum Figure {
     Ping,
     /// The share of the time in which the main thread of the shard's primary works.
     Busy,
+    /// The longest PING to any node of the shard, in seconds.
+    ShardPing,
+    /// The highest busy share of any node of the shard.
+    ShardBusy,
+    /// The bytes per second that all nodes of the shard send, also to their replicas.
+    SentBytes,
 }
 
 impl Figure {
-    pub const ALL: [Self; 5] = [Self::Requests, Self::Failed, Self::Response, Self::Ping, Self::Busy];
+    pub const ALL: [Self; 8] = [
+        Self::Requests,
+        Self::Failed,
+        Self::Response,
+        Self::Ping,
+        Self::Busy,
+        Self::ShardPing,
+        Self::ShardBusy,
+        Self::SentBytes,
+    ];
 }
 
 /// The values of one shard at one time. Each is stored as a 16-bit code on a logarithmic scale, exact to three digits. A higher
