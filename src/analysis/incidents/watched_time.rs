@@ -10,6 +10,9 @@ use rce_cluster::model::time::MonotonicTime;
 /// Maximum number of absences that are kept. The oldest is dropped first.
 const MAX_ABSENCES: usize = 32;
 
+/// The seconds after an absence in which the checks that need rates get their first results.
+const RESUME_SECONDS: f64 = 20.0;
+
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct WatchedTime {
     /// The first poll. With a state file, it can be that of an earlier process.
@@ -29,6 +32,13 @@ impl WatchedTime {
             absences.remove(0);
         }
         absences.push(absence);
+    }
+
+    /// Whether a finding that was open during this period may have ended in an absence. Checks need some polls after it to be clear.
+    pub fn may_have_missed_end(&self, open: Period) -> bool {
+        let is_just_before_end =
+            |absence: &Period| (0.0..=RESUME_SECONDS).contains(&open.until.seconds_since(absence.until));
+        self.absences.iter().any(|absence| open.from <= absence.from && is_just_before_end(absence))
     }
 
     /// Whether the poll at this time was the first after an absence. The events that it shows have happened at any time in that absence.

@@ -27,8 +27,13 @@ impl Incident {
             return format!("since {date}, {time} UTC{or_earlier}");
         };
         let period = Period { from: self.started_at, until };
-        let at_least = if self.is_start_known && self.is_end_known { "" } else { "at least " };
-        let (date, _) = clock.to_wall_time(period.from).to_date_and_time();
+        let (date, time) = clock.to_wall_time(period.from).to_date_and_time();
+        // The record has an estimate for the time in which the exporter was away. A second duration would contradict it.
+        if !self.is_end_known {
+            return format!("{date}, from {time} UTC, with an end that the exporter has missed");
+        }
+
+        let at_least = if self.is_start_known { "" } else { "at least " };
         format!(
             "{date}, {} ({at_least}{})",
             self.describe_period(period, clock),

@@ -241,7 +241,7 @@ impl EventLog {
     }
 
     /// Whether an event is only a side effect of a failover: a change of role or slots on the old or the new primary, at about the same
-    /// time.
+    /// time. An old primary that returns later loses its slots as it becomes a replica, which needs no line either.
     pub fn is_part_of_failover(&self, record: &LoggedEvent) -> bool {
         let Event::TopologyChanged(event) = &record.event else { return false };
         let is_its_failover = |other: &Arc<LoggedEvent>| match &other.event {
@@ -255,8 +255,21 @@ impl EventLog {
             }
             _ => false,
         };
-        matches!(event.change, TopologyChange::SlotsMoved { .. } | TopologyChange::RoleChanged { .. })
-            && self.rings.iter().flatten().any(is_its_failover)
+        let is_its_demotion = |other: &Arc<LoggedEvent>| match &other.event {
+            Event::TopologyChanged(NodeChange {
+                id, change: TopologyChange::RoleChanged { now }, ..
+            }) => *id == event.id && *now == Role::Replica && other.seen_at == record.seen_at,
+            _ => false,
+        };
+
+        let mut all = self.rings.iter().flatten();
+        match event.change {
+            TopologyChange::SlotsMoved { .. } => {
+                all.any(|other| is_its_failover(other) || is_its_demotion(other))
+            }
+            TopologyChange::RoleChanged { .. } => all.any(is_its_failover),
+            _ => false,
+        }
     }
 
     /// Lists the events of the latest poll. `at` must be the time of that poll.

@@ -63,3 +63,29 @@ fn similar_nodes_do_not_take_turns_as_the_worst_one() {
 fn worst_node_changes_at_most_once_a_minute() {
     assert_eq!(count_changes(&watch(&[[92, 99, 92], [99, 92, 92]].repeat(18))), 3);
 }
+
+/// Polls with these bytes missing on the first two replicas, and returns the replica that stands for the finding about the lag.
+fn name_lagging_replica(lags: &[[u64; 2]]) -> String {
+    let mut analyzer = Analyzer::new();
+    let mut worst = String::new();
+    for (poll, lag) in (0..).zip([[0, 0]].iter().chain(lags)) {
+        let mut cluster = Cluster::healthy(3, 1).later(Duration::from_secs(5 * poll));
+        for ((primary, replica), bytes) in [("m1", "r1"), ("m2", "r2")].into_iter().zip(lag) {
+            cluster = cluster.offset(primary, 9_000_000 + bytes).offset(replica, 9_000_000);
+        }
+
+        let result = analyzer.analyze_without_replays(&cluster.replies());
+        let first = result.problems.list_unexplained().next();
+        worst = first.map(|open| open.finding.subject.to_string()).unwrap_or_default();
+    }
+    worst
+}
+
+#[test]
+fn replica_with_a_critical_lag_is_named_before_one_with_a_small_lag() {
+    let mut lags = vec![[8600, 0]; 9];
+    assert_eq!(name_lagging_replica(&lags), "10.0.0.4:6379");
+
+    lags.extend([[8600, 809_000]; 7]);
+    assert_eq!(name_lagging_replica(&lags), "10.0.0.5:6379");
+}

@@ -104,6 +104,12 @@ fn describe_topology_change(event: &NodeChange, cause: Option<&Stall>) -> Vec<Pa
             parts.extend([words("changed its address, previously "), name(before)]);
         }
         TopologyChange::RoleChanged { now } => parts.push(words(format!("became a {}", now.as_str()))),
+        TopologyChange::SlotsMoved { gained: 0, lost } => {
+            parts.push(words(format!("lost {}", format_count(*lost, "slot"))));
+        }
+        TopologyChange::SlotsMoved { gained, lost: 0 } => {
+            parts.push(words(format!("gained {}", format_count(*gained, "slot"))));
+        }
         TopologyChange::SlotsMoved { gained, lost } => {
             parts.push(words(format!("gained {} and lost {lost}", format_count(*gained, "slot"))));
         }

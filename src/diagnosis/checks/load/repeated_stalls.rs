@@ -17,6 +17,8 @@ const MIN_STALLS: u64 = 5;
 pub(super) struct RepeatedStalls<'a> {
     pub(super) count: usize,
     pub(super) seconds: f64,
+    /// The seconds from which a wait counts as a stall.
+    tolerated: f64,
     pub(super) first_at: MonotonicTime,
     /// The stalls of the main cause, which is the cause whose stalls have blocked the node longest in total.
     pub(super) main: Vec<&'a Stall>,
@@ -48,7 +50,7 @@ pub(super) fn find_repeated_stalls<'a>(context: &Context<'a>, node: Node<'_>) ->
     let first_at = stalls.first()?.before;
     let by_cause = group_by(stalls, |stall| (&stall.cause, stall.lacked_cpu)).into_values();
     let main = by_cause.max_by(|one, other| sum_seconds(one).total_cmp(&sum_seconds(other)))?;
-    Some(RepeatedStalls { count, seconds, first_at, main })
+    Some(RepeatedStalls { count, seconds, tolerated, first_at, main })
 }
 
 fn sum_seconds(stalls: &[&Stall]) -> f64 {
@@ -77,9 +79,13 @@ impl RepeatedStalls<'_> {
             cause => format!("{} caused {which}", cause.describe()),
         };
 
-        let headline = format!("{count} stalls of about {each} blocked {node} for {total} within 5 min.");
+        let headline =
+            format!("{count} stalls of about {each} blocked {node} for at least {total} in 5 min.");
         Finding::new(Subject::node(node.member), headline)
-            .with_details(format!("{cause}."))
+            .with_details(format!(
+                "{cause}. Waits below {} are not counted.",
+                format_short_time(self.tolerated)
+            ))
             .with_magnitude(self.seconds / count as f64)
     }
 }

@@ -19,5 +19,8 @@ pub(in crate::checks) fn with_steps_for_stall(mut finding: Finding, node: &Membe
     };
 
     finding.lacks_cause = stall.cause == StallCause::Unknown;
-    with_expiry_roles(finding, node).in_situation(situation)
+    let ran_command = matches!(stall.cause, StallCause::Command(_));
+    with_expiry_roles(finding, node)
+        .with_nodes("BLOCKED", ran_command.then_some(node))
+        .in_situation(situation)
 }

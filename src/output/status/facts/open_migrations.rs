@@ -5,6 +5,7 @@ use super::node_facts::node_label;
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::formats::{format_bytes, format_percent, format_seconds};
 use rce_cluster::model::plural::format_count;
+use rce_cluster::model::time::MonotonicTime;
 use rce_trackers::migrations::SlotTransfer;
 
 /// Returns one line per open migration: slots, source, target, mechanism, age, keys left at the source.
@@ -35,7 +36,7 @@ pub(in crate::status) fn format_transfers(result: &PollResult) -> impl Iterator<
     result.history.transfers.running.iter().map(|transfer| {
         let [source, target] = [transfer.source, transfer.target].map(|id| node_label(&result.view, id));
         let slots = format_count(transfer.moved_slots, "slot");
-        format!("from {source} to {target}: {slots} moved{}", describe_speed(transfer))
+        format!("from {source} to {target}: {slots} moved{}", describe_speed(transfer, result.view.polled_at))
     })
 }
 
@@ -48,14 +49,24 @@ pub(in crate::status) fn format_running_reshard(result: &PollResult) -> Option<S
     let moving = Vec::from_iter(transfers.running.iter().filter(|transfer| transfer.is_moving(now)));
     let speed = match moving[..] {
         [] => return None,
-        [only] => describe_speed(only),
+        [only] => describe_speed(only, now),
         _ => String::new(),
     };
-    Some(format!("Reshard in progress {}{speed}.", reshard.describe()))
+    let state = if is_reshard_paused(result) { "paused" } else { "in progress" };
+    Some(format!("Reshard {state} {}{speed}.", reshard.describe()))
+}
+
+/// Whether the last poll has shown no progress of any transfer. A tool that was killed looks the same as one that moves a large key.
+pub(in crate::status) fn is_reshard_paused(result: &PollResult) -> bool {
+    result.history.transfers.running.iter().all(|transfer| transfer.moved_at != Some(result.view.polled_at))
 }
 
 /// Returns what is known of speed and remaining time, each part after a comma.
-fn describe_speed(transfer: &SlotTransfer) -> String {
+fn describe_speed(transfer: &SlotTransfer, now: MonotonicTime) -> String {
+    if let Some(moved_at) = transfer.moved_at.filter(|at| *at < now) {
+        return format!(", and nothing in the last {}", format_seconds(now.seconds_since(moved_at)));
+    }
+
     let keys = transfer.keys_per_second.map(|rate| format!("{rate:.0} keys/s"));
     let bytes = transfer.bytes_per_second.map(|rate| format!("{}/s", format_bytes(rate as u64)));
     let done = transfer.done_ratio.map(|done| format!("{} of the open slots done", format_percent(done)));

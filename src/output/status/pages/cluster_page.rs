@@ -56,7 +56,7 @@ fn render_content(status: &ClusterStatus<'_>, result: &PollResult) -> Markup {
     let findings = findings::render_section(&headline, result, &api, status.now);
     let keys = watched_keys::render_section(&result.view);
     let nodes = shards::render_section(result, &facts, status.verdict());
-    let load = shard_load::render_section(result, &shards, &api, status.now);
+    let load = shard_load::render_section(result, &shards, &facts, &api, status.now);
     let incidents = incidents::render_section(status, result);
     let events = events::render_section(status, result);
     let menu = render_menu(&[
@@ -125,7 +125,7 @@ fn render_verdict(
             }
             @if let Headline::Finding(OpenFinding { finding, .. }) = headline { (render_changes(&finding.changes)) }
             @if let Headline::Reshard(_) = headline {
-                p { "It needs no action." }
+                @if !open_migrations::is_reshard_paused(result) { p { "It needs no action." } }
             } @else if let Some(reshard) = open_migrations::format_running_reshard(result) {
                 p { bdi { (truncate(&reshard)) } }
             }

@@ -10,6 +10,7 @@ use super::html::{Page, render_badge, render_clock_time, render_name, shorten_id
 use crate::status::ClusterStatus;
 use crate::status::facts::paths::encode_path_segment;
 use crate::status::facts::verdict::Verdict;
+use rce_analysis::incidents::Period;
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::event_log::phrase::{MAX_NAMED, Part};
 use rce_cluster::model::event_log::setting_event::SettingEvent;
@@ -99,7 +100,8 @@ pub fn render_events_page(status: &ClusterStatus<'_>) -> String {
     };
 
     let title = format!("Events · {}", status.name);
-    Page { title: &title, depth: 2, verdict: None, breadcrumb: Some(&title), refresh_seconds: None, content }
+    let refresh_seconds = status.refresh_seconds().or(Some(1.0));
+    Page { title: &title, depth: 2, verdict: None, breadcrumb: Some(&title), refresh_seconds, content }
         .render()
 }
 
@@ -116,11 +118,16 @@ fn list_event_lines(result: &PollResult, is_wanted: fn(&LoggedEvent) -> bool) ->
     let groups = group_events(&events, &result.history.transfers.reshards, log).into_iter();
     groups
         .map(|group| Line {
-            at: group[0].happened_at(),
+            at: find_first_time(&group),
             kind: group[0].event.kind(),
             content: Content::Events(group),
         })
         .collect()
+}
+
+/// When the first event of a line happened. A loop of `CONFIG SET` over all nodes can span two polls, and causes a finding in the first.
+pub(super) fn find_first_time(group: &[&LoggedEvent]) -> MonotonicTime {
+    group.iter().map(|record| record.happened_at()).min().unwrap_or_default()
 }
 
 fn list_finding_lines(result: &PollResult) -> Vec<Line<'_>> {
@@ -170,7 +177,7 @@ fn render_lines(lines: &[Line<'_>], result: &PollResult, length: Length, now: No
                     span {
                         @match &line.content {
                             Content::Events(group) => {
-                                (render_events(group, &result.history.event_log, length))
+                                (render_events(group, result, length))
                                 @if let Some(doubt) = describe_doubt(group[0], result) { " " span.quiet { "(" (doubt) ")" } }
                             }
                             Content::Reshard(reshard) => (render_reshard(reshard)),
@@ -200,7 +207,7 @@ fn describe_doubt(record: &LoggedEvent, result: &PollResult) -> Option<&'static 
 }
 
 /// Groups the events that share a line on the page. Events that are part of a reshard or a failover are left out, because those have a
-/// line of their own.
+/// line of their own. So is the end of a finding that only changes its subject.
 pub(super) fn group_events<'a>(
     events: &[&'a LoggedEvent],
     reshards: &[Reshard],
@@ -219,7 +226,9 @@ pub(super) fn group_events<'a>(
     }
 
     groups.retain(|group| {
-        !reshards.iter().any(|reshard| reshard.includes(group[0])) && !log.is_part_of_failover(group[0])
+        let first = group[0];
+        let goes_on = matches!(first.event, Event::FindingClosed { check, .. } if log.find_next_check(first) == Some(check));
+        !goes_on && !reshards.iter().any(|reshard| reshard.includes(first)) && !log.is_part_of_failover(first)
     });
     groups
 }
@@ -247,14 +256,20 @@ fn is_same_change(one: &LoggedEvent, other: &LoggedEvent, log: &EventLog) -> boo
 }
 
 /// Renders events that differ only in their subjects.
-pub(super) fn render_events(records: &[&LoggedEvent], log: &EventLog, length: Length) -> Markup {
+pub(super) fn render_events(records: &[&LoggedEvent], result: &PollResult, length: Length) -> Markup {
+    let log = &result.history.event_log;
     let phrase = match &records[0].event {
         Event::FindingOpened { check, severity, .. } => {
-            return render_finding_change(*severity, check, "firing", records);
+            return render_finding_change(*severity, check, "began", records);
         }
         Event::FindingClosed { check, severity, since, .. } => {
-            let duration = format_seconds(records[0].seen_at.seconds_since(*since).max(0.0));
-            let change = format!("{} after {duration}", Ending::find(records[0], log).describe());
+            let open = Period { from: *since, until: records[0].seen_at };
+            let ending = Ending::find(records[0], log).describe();
+            let change = if result.watched.may_have_missed_end(open) {
+                format!("{ending} when the exporter was back")
+            } else {
+                format!("{ending} after {}", format_seconds(open.seconds()))
+            };
             return render_finding_change(*severity, check, &change, records);
         }
         Event::SettingChanged(change) => {

@@ -16,6 +16,7 @@ use rce_analysis::incidents::is_restore_without_reason;
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::check_limits::Limits;
 use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::finding::situation;
 use rce_cluster::model::finding::{EvidenceValue, Finding, Severity, list_shown_evidence};
 use rce_cluster::model::formats::format_exact_duration;
 use rce_cluster::model::operator::Operator;
@@ -190,8 +191,10 @@ impl FindingsSection<'_> {
         let steps = problems.find_safe_steps(open, view, Reader::Person);
         let id = format!("{}-{}", check_result.check.code, open.id.position);
         let login = if has_commands(&steps) { view.operator.describe_login() } else { None };
+        let has_no_copy = finding.situation == situation::ONLY_A_BACKUP_HAS_THE_KEYS;
         let (possible, steps): (Vec<_>, Vec<_>) = steps.into_iter().partition(|step| {
-            is_restore_without_reason(&step.effect, check_result.check.code, open.since, view, history)
+            !has_no_copy
+                && is_restore_without_reason(&step.effect, check_result.check.code, open.since, view, history)
         });
         let list = html! {
             @if let Some(login) = &login { p.quiet { (runbook_pages::render_step(login)) } }

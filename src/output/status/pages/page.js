@@ -76,6 +76,7 @@ const formatTime = (time) => time.slice(0, 19).replace("T", " ") + " UTC";
 
 /** Makes all verdicts unknown, and replaces the ages by times. The next received page undoes that. */
 function markAsOutdated() {
+  if (!main.querySelector(".verdict")) return;
   const name = document.querySelector("header nav > :last-child").textContent;
   const colour = getComputedStyle(main).getPropertyValue("--unknown");
   document.title = "unknown · " + name;

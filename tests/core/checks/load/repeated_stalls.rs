@@ -35,8 +35,8 @@ fn fifth_stall_is_a_finding_that_ends_with_the_stalls() {
     let mut workload = Workload::new();
     assert_eq!(firing(&repeat(&mut workload, &USUAL, &FREEZE, 4)), [""; 0]);
 
-    let summary = "5 stalls of about 700 ms blocked 10.0.0.1:6379 for 3.5 s within 5 min. \
-        No command, fork, expiry or eviction explains them, so check its host.";
+    let summary = "5 stalls of about 700 ms blocked 10.0.0.1:6379 for at least 3.5 s in 5 min. \
+        No command, fork, expiry or eviction explains them, so check its host. Waits below 250 ms are not counted.";
     assert_eq!(describe(&repeat(&mut workload, &USUAL, &FREEZE, 1), "node_slow"), ("host_blocked", summary));
 
     assert_ne!(workload.poll(&USUAL, 8).is_due("node_slow"), Some(true), "one burst sends no alert");
@@ -269,6 +269,7 @@ fn command_that_got_little_cpu_time_is_not_called_the_cause() {
     let (situation, summary) = describe(&checked, "node_slow");
     assert_eq!(situation, "work_lacked_cpu");
     assert!(summary.contains("EVAL ran during them, but got little CPU time"), "{summary}");
+    checked.assert_steps("node_slow", &["Look up the slow command", "Find out why", "Remove the cause"]);
 
     assert_eq!(describe(&stall("save"), "node_slow").0, "command_blocked");
 }

@@ -41,8 +41,13 @@ fn killed_tool_loses_its_speed_and_gets_its_steps_within_two_minutes() {
     for (second, checked) in &polls[2..] {
         let report = render_text([&checked.0].into_iter());
         for words in ["Reshard in progress", "keys/s", " min left"] {
-            assert_eq!(report.contains(words), *second <= killed_at + 30, "{words} at {second}: {report}");
+            assert_eq!(report.contains(words), *second <= killed_at, "{words} at {second}: {report}");
         }
+        assert_eq!(
+            report.contains("Reshard paused"),
+            (killed_at + 1..=killed_at + 30).contains(second),
+            "{report}"
+        );
         assert_eq!(checked.is_clear(SLOW), *second <= killed_at + 75, "{second}");
     }
 

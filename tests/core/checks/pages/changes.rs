@@ -45,7 +45,7 @@ fn rolling_restarts_do_not_push_out_a_changed_setting() {
 
     let all = read_all_events(&checked);
     assert_eq!(all.id("changes").unwrap().text.matches("restarted").count(), 18);
-    assert_eq!(all.id("findings").unwrap().text.matches("node_unreachable firing").count(), 18);
+    assert_eq!(all.id("findings").unwrap().text.matches("node_unreachable began").count(), 18);
 }
 
 #[test]
@@ -126,4 +126,65 @@ fn record_leaves_out_a_crash_loop_before_the_restarts_of_other_nodes() {
     for node in ["10.0.0.4", "10.0.0.5", "10.0.0.6"] {
         assert_contains(&record["changes_before"].to_string(), &format!("{node}:6379 restarted"));
     }
+}
+
+#[test]
+fn loop_of_config_set_comes_before_the_finding_that_it_causes() {
+    let set_policy = |count: usize| {
+        let names = Cluster::healthy(3, 1).names();
+        names.iter().enumerate().fold(Cluster::healthy(3, 1), |cluster, (index, name)| {
+            cluster.setting(name, "repl-timeout", if index < count { "90" } else { "60" })
+        })
+    };
+    let mut timeline = Timeline::new();
+    for count in [0, 0, 1, 2] {
+        timeline.poll(&set_policy(count), 1);
+    }
+
+    let checked = timeline.poll(&set_policy(6), 2);
+
+    let legend = read_page(&checked).class("legend").next().unwrap().text.clone();
+    assert!(
+        legend.find("repl-timeout changed").unwrap() < legend.find("config_drift began").unwrap(),
+        "{legend}"
+    );
+    let events = read_all_events(&checked).id("findings").unwrap().text.clone();
+    assert!(!events.contains("firing") && !events.contains("replaced by config_drift"), "{events}");
+}
+
+#[test]
+fn old_primary_that_returns_late_only_becomes_a_replica() {
+    let healthy = Cluster::healthy(3, 1);
+    let mut timeline = Timeline::new();
+    timeline.poll(&healthy, 2);
+    timeline.poll(&failed(healthy.clone(), "m1").promote("r1"), 2);
+    timeline.seconds += 300;
+
+    let changes = read_changes(&timeline.poll(&healthy.promote("r1"), 2));
+
+    assert_contains(&changes, "10.0.0.1:6379 became a replica");
+    assert!(!changes.contains("5461"), "{changes}");
+}
+
+#[test]
+fn page_of_the_events_refreshes() {
+    let checked = Timeline::new().poll(&Cluster::healthy(3, 1), 1);
+
+    assert_eq!(read_all_events(&checked).id("main").unwrap().attribute("data-refresh"), "5");
+}
+
+#[test]
+fn outage_that_ends_while_the_exporter_is_away_has_one_duration() {
+    let healthy = Cluster::healthy(3, 0);
+    let mut timeline = Timeline::new();
+    timeline.poll(&healthy, 4);
+    timeline.poll(&failed(healthy.clone(), "m2"), 8);
+    timeline.restart(80);
+
+    let checked = timeline.poll(&healthy, 6);
+
+    assert_contains(&read_section(&checked, "events"), "slots_uncovered resolved when the exporter was back");
+    let incident = read_section(&checked, "incidents");
+    assert_contains(&incident, "with an end that the exporter has missed");
+    assert!(!incident.contains("(at least"), "{incident}");
 }

@@ -68,3 +68,23 @@ fn earlier_restore_does_not_stand_under_the_steps_of_a_split_brain() {
         assert!(!read_section(&split, "remaining").contains(RESTORE), "{left}");
     }
 }
+
+#[test]
+fn restore_of_a_shard_without_files_is_not_called_needless() {
+    let mut healthy = with_keys(Cluster::healthy(3, 1), &["m1", "r1"], 1000);
+    for name in ["m1", "r1"] {
+        healthy = healthy.setting(name, "appendonly", "no").setting(name, "save", "").info(
+            name,
+            "aof_enabled",
+            "0",
+        );
+    }
+    let mut timeline = Timeline::new();
+    timeline.poll(&healthy, 6);
+
+    let during = timeline.poll(&failed(failed(healthy, "m1"), "r1"), 12);
+
+    let findings = read_section(&during, "findings");
+    assert_contains(&findings, RESTORE);
+    assert!(!findings.contains("seen no loss"), "{findings}");
+}

@@ -213,7 +213,7 @@ fn finding_that_comes_and_goes_is_explained_by_its_first_time() {
     let page = read_page(&timeline.poll(&healthy, 1));
 
     let legend = &page.class("legend").next().unwrap().text;
-    assert!(legend.contains("A110 s agoP1 slots_uncovered firing"), "{legend}");
+    assert!(legend.contains("A110 s agoP1 slots_uncovered began"), "{legend}");
     assert!(legend.contains("resolved"), "{legend}");
 }
 

@@ -8,7 +8,9 @@ use itertools::Itertools;
 use maud::{Markup, html};
 
 use crate::status::facts::shards::Shard;
-use crate::status::pages::events::{Ending, Length, group_events, render_events, render_reshard};
+use crate::status::pages::events::{
+    Ending, Length, find_first_time, group_events, render_events, render_reshard,
+};
 use crate::status::pages::html::render_time_ago;
 use crate::status::pages::step_line::draw_vertical_line;
 use rce_analysis::poll_result::PollResult;
@@ -95,8 +97,11 @@ impl<'a> Marks<'a> {
                 is_repeated = !seen_problems.insert(problem);
             }
 
-            let rank =
-                (is_repeated, MarkKind::from_event(first, &history.event_log), Reverse(first.happened_at()));
+            let rank = (
+                is_repeated,
+                MarkKind::from_event(first, &history.event_log),
+                Reverse(find_first_time(&group)),
+            );
             groups.push((rank, group));
         }
         groups.sort_by_key(|(rank, _)| *rank);
@@ -104,7 +109,7 @@ impl<'a> Marks<'a> {
         let mut marks = Vec::new();
         for ((is_repeated, kind, Reverse(at)), group) in groups.into_iter().take(MAX_MARKS) {
             let shards = group.iter().flat_map(|event| list_shards(event, view)).collect();
-            let text = render_events(&group, &history.event_log, Length::Short);
+            let text = render_events(&group, result, Length::Short);
             marks.push(Mark { at, kind, is_repeated, shards, text, letter: 'A' });
         }
 
