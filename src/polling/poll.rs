@@ -45,6 +45,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use futures_util::future::BoxFuture;
 use tokio::time::{MissedTickBehavior, interval_at};
 
 use crate::config::{Cluster, Poll};
@@ -101,7 +102,9 @@ pub struct PollerContext {
     pub first_count_delay: Duration,
 }
 
-/// Polls one cluster.
+type Publish<'a> = Box<dyn FnMut(PollResult, &History) + Send + 'a>;
+
+/// Polls one cluster. The methods that poll return boxed futures, because each crate that awaits them would otherwise compile the whole poll.
 pub struct Poller {
     settings: Arc<AnalysisSettings>,
     poll_settings: Poll,
@@ -215,16 +218,24 @@ impl Poller {
 
     /// Polls at once and then once per interval, until `shutdown` completes. Calls `publish` with the result and the history
     /// after each poll.
-    pub async fn run(
-        &mut self,
-        mut publish: impl FnMut(PollResult, &History),
-        shutdown: impl Future<Output = ()>,
-    ) {
+    pub fn run<'a>(
+        &'a mut self,
+        publish: impl FnMut(PollResult, &History) + Send + 'a,
+        shutdown: impl Future<Output = ()> + Send + 'a,
+    ) -> BoxFuture<'a, ()> {
+        self.box_loop(Box::new(publish), Box::pin(shutdown))
+    }
+
+    /// Boxes the loop in a function that is not generic, so that it is compiled in this crate, and with its optimisation.
+    fn box_loop<'a>(&'a mut self, publish: Publish<'a>, shutdown: BoxFuture<'a, ()>) -> BoxFuture<'a, ()> {
+        Box::pin(self.run_loop(publish, shutdown))
+    }
+
+    async fn run_loop(&mut self, mut publish: Publish<'_>, mut shutdown: BoxFuture<'_, ()>) {
         let interval = self.poll_settings.interval;
         let second_poll = Instant::now() + time_to_second_poll(&self.settings.cluster, interval);
         let mut ticks = interval_at(second_poll.into(), interval);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
-        let mut shutdown = std::pin::pin!(shutdown);
         let pinger = Pinger::start(Arc::clone(&self.connector), interval);
 
         loop {
@@ -296,7 +307,7 @@ impl Poller {
 
     /// Queries all nodes, and then the watched keys. Captures call only `query_cluster`, so they contain no names of watched keys.
     async fn query_nodes_and_keys(&mut self, wait: KeyWait) -> Snapshots {
-        let (_, mut snapshots) = self.query_cluster().await;
+        let (_, mut snapshots) = self.query_nodes().await;
         let Some(view) = &mut snapshots.joined else { return snapshots };
 
         // The samples come first, because the counters of this poll have their lookups.
@@ -315,13 +326,6 @@ impl Poller {
             view.watched_keys = Box::pin(reads).await;
         }
         snapshots
-    }
-
-    /// Polls once: queries the nodes, runs the checks and logs what has changed. If the future is dropped while the checks of a
-    /// large cluster run, the next poll begins without history.
-    pub async fn poll(&mut self) -> PollResult {
-        let snapshots = self.query_nodes_and_keys(KeyWait::Complete).await;
-        self.analyze(snapshots).await
     }
 
     /// Turns the snapshots into the result of the poll, and prepares the next poll.
@@ -395,9 +399,8 @@ impl Poller {
         result.unwrap_or_else(|panic| resume_unwind(panic))
     }
 
-    /// Queries all nodes of the cluster, and returns their replies and their snapshots in the same order. The `command_replies` of each
-    /// node are empty unless [`Self::with_replies`] was called.
-    pub async fn query_cluster(&mut self) -> (Vec<Replies>, Snapshots) {
+    /// Queries all nodes of the cluster, and returns their replies and their snapshots in the same order.
+    async fn query_nodes(&mut self) -> (Vec<Replies>, Snapshots) {
         let mut poll = Snapshots { polled_at: now(), ..Snapshots::default() };
         let slow = self.schedule.start_poll(poll.polled_at);
         if slow {

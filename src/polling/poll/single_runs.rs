@@ -2,14 +2,33 @@
 
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
+
 use super::slot_statistics::{self, StatisticsByNode};
+use super::watched_keys::KeyWait;
 use super::{Poller, redirected_clients};
-use rce_analysis::poll_result::PollResult;
+use rce_analysis::poll_result::{PollResult, Snapshots};
+use rce_cluster::commands::Replies;
 use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::time::MonotonicTime;
 
 impl Poller {
+    /// Polls once: queries the nodes, runs the checks and logs what has changed. If the future is dropped while the checks of a
+    /// large cluster run, the next poll begins without history.
+    pub fn poll(&mut self) -> BoxFuture<'_, PollResult> {
+        Box::pin(async {
+            let snapshots = self.query_nodes_and_keys(KeyWait::Complete).await;
+            self.analyze(snapshots).await
+        })
+    }
+
+    /// Queries all nodes of the cluster, and returns their replies and their snapshots in the same order. The `command_replies` of each
+    /// node are empty unless [`Self::with_replies`] was called.
+    pub fn query_cluster(&mut self) -> BoxFuture<'_, (Vec<Replies>, Snapshots)> {
+        Box::pin(self.query_nodes())
+    }
+
     /// Makes the next key count of a node due now.
     pub fn request_key_count(&mut self, node: &Target) {
         self.schedule.node(node).next_key_count = MonotonicTime::default();
