@@ -33,6 +33,7 @@ use crate::alerts::{Alert, IncidentReference, RecordQuery};
 use rce_cluster::model::client_failures::ClientFailures;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::sorting::Order;
 use rce_cluster::model::time::MonotonicTime;
 use rce_diagnosis::problems::{OpenFinding, Problems};
 use rce_trackers::{HistorySummary, MAX_POLL_INTERVALS};
@@ -228,7 +229,7 @@ impl Incidents {
     fn distribute_samples(&mut self, poll: &PollFacts<'_>, mut outage: Option<TotalOutage>) {
         let mut open = Vec::from_iter(self.all.iter_mut().rev().filter(|incident| !incident.is_final));
         let lacks_service = poll.failures.is_some_and(|all| all.down.slots + all.silent.slots > 0);
-        open.sort_by_key(|incident| {
+        open.order_by_key(|incident| {
             let is_cause = lacks_service && incident.has_new_absence(poll);
             let rank = incident.rank.map(|(severity, is_harmless)| (severity, !is_cause, is_harmless));
             (rank.is_none(), rank, !incident.harm.is_ongoing())

@@ -42,6 +42,7 @@ pub mod setting_values;
 mod severity;
 pub mod shell_quote;
 pub mod slots;
+pub mod sorting;
 pub mod stored;
 pub mod text_encoding;
 pub mod time;

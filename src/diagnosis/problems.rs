@@ -17,6 +17,7 @@ use explanations::Explainer;
 use guards::Guard;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::finding::{Finding, NodeGroup};
+use rce_cluster::model::sorting::Order;
 use rce_cluster::model::time::MonotonicTime;
 
 pub(crate) use explanations::is_on_other_node;
@@ -128,7 +129,7 @@ impl Problems {
     /// Lists the findings of one check with the consequences at the end. Both parts have their worst finding first.
     pub fn list_consequences_last(&self, check: &Check) -> Vec<OpenFinding<'_>> {
         let mut findings = Vec::from_iter(self.list_findings_of(check));
-        findings.sort_by_key(OpenFinding::is_consequence);
+        findings.order_by_key(OpenFinding::is_consequence);
         findings
     }
 
@@ -166,7 +167,7 @@ fn list_firing_checks(results: &[CheckResult], view: &ClusterView) -> Vec<Firing
         }
     }
 
-    firing.sort_by_key(|check| results[check.index].position());
+    firing.order_by_key(|check| results[check.index].position());
     firing
 }
 

@@ -12,6 +12,7 @@ use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::info::{Info, sub_value};
 use rce_cluster::model::plural::format_count;
 use rce_cluster::model::shell_quote::quote_for_shell;
+use rce_cluster::model::sorting::Ordered;
 use rce_cluster::shard::{find_root, find_winner, is_spare_copy};
 
 const DISKLESS: &str = "repl-diskless-sync";
@@ -84,7 +85,7 @@ impl SyncSettings {
         });
 
         let peers = view.members.iter().filter_map(Self::from_member).filter(|peer| !peer.is_hold());
-        let usual = peers.sorted().dedup_with_count().max().map(|(_, settings)| settings);
+        let usual = peers.ordered().dedup_with_count().max().map(|(_, settings)| settings);
         let old = old.filter(|old| !old.is_hold()).or(usual).unwrap_or(Self::DEFAULT);
         Self { max_replicas: self.max_replicas.map(|_| old.max_replicas.unwrap_or(0)), ..old }
     }
@@ -178,7 +179,7 @@ pub fn describe_endangered_replica(view: &ClusterView, primary: &Target) -> Opti
 pub fn check_unseen_replicas(view: &ClusterView, primary: &Target, info: &Info) -> Result<(), Refusal> {
     let lines = info.with_prefix("slave").map(|(_, line)| line);
     let waiting = lines.filter(|line| sub_value(line, "state") == Some("wait_bgsave"));
-    let addresses = waiting.map(|line| (sub_value(line, "ip"), sub_value(line, "port"))).sorted().dedup();
+    let addresses = waiting.map(|line| (sub_value(line, "ip"), sub_value(line, "port"))).ordered().dedup();
     if addresses.count() <= find_waiting_replicas(view, primary).len() {
         return Ok(());
     }

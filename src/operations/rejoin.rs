@@ -5,13 +5,12 @@ pub mod links;
 
 use std::collections::BTreeSet;
 
-use itertools::Itertools;
-
 use super::holds::{find_waiting_replicas, is_linked, may_lose_keys};
 use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::formats::format_bytes;
+use rce_cluster::model::sorting::Ordered;
 use rce_cluster::shard::{PING_BYTES, is_better_copy, rank_replicas};
 
 /// Lists the servers that may hold back a full sync for `node`: the replying nodes of its shard, and the server that it replicates, which
@@ -58,7 +57,7 @@ pub fn list_endangered_nodes<'a>(view: &'a ClusterView, holders: &[Target]) -> V
 pub fn list_newest_first(view: &ClusterView, holders: &[Target], named: Option<NodeId>) -> Vec<NodeId> {
     let nodes = rank_replicas(view, list_endangered_nodes(view, holders));
     let is_behind = |node| nodes.iter().any(|other| is_better_copy(view, other, node));
-    nodes.iter().sorted_by_key(|it| Some(it.id) != named || is_behind(it)).map(|it| it.id).collect()
+    nodes.iter().ordered_by_key(|it| Some(it.id) != named || is_behind(it)).map(|it| it.id).collect()
 }
 
 /// Among the nodes that would delete keys if the `holders` allowed full syncs, finds one whose offset shows a newer copy than that of the

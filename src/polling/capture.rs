@@ -21,6 +21,7 @@ use meta::{ClientError, CommandTimes, Meta, time_from_millis};
 use rce_cluster::commands::{CommandId, CommandReply, Need, QUERIED_SETTINGS, Replies, ReplyFormat};
 use rce_cluster::model::reply::Reply;
 use rce_cluster::model::slots::SLOT_COUNT;
+use rce_cluster::model::sorting::Order;
 use rce_cluster::model::text_encoding::convert_to_utf8;
 use rce_cluster::model::time::MonotonicTime;
 
@@ -173,7 +174,7 @@ fn read_slot_key_counts(dir: &Path) -> Result<Vec<(u16, Reply)>, CaptureError> {
             counts.push((slot, reply));
         }
     }
-    counts.sort_by_key(|(slot, _)| *slot);
+    counts.order_by_key(|(slot, _)| *slot);
     counts.dedup_by_key(|(slot, _)| *slot);
     Ok(counts)
 }
@@ -276,7 +277,7 @@ fn list_directory(dir: &Path) -> Result<Vec<PathBuf>, CaptureError> {
     let list = fs::read_dir(dir).map_err(io_error(dir))?;
     let mut paths: Vec<_> =
         list.map(|entry| entry.map(|entry| entry.path())).collect::<Result<_, _>>().map_err(io_error(dir))?;
-    paths.sort();
+    paths.order();
     Ok(paths)
 }
 

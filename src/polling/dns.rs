@@ -25,6 +25,7 @@ use tokio::sync::Semaphore;
 use crate::bounded_read::{MIB, read_file};
 use rce_cluster::model::address::Address;
 use rce_cluster::model::errors::QueryError;
+use rce_cluster::model::sorting::Ordered;
 use rce_cluster::model::text_encoding::convert_to_utf8;
 
 /// Maximum size of each of the two files. A larger one counts as empty, like one that cannot be read.
@@ -140,7 +141,7 @@ impl Resolver {
             return Vec::new();
         }
         let found = self.query_servers(&configured, |server| server.lookup(host, RecordType::SRV)).await;
-        found.iter().flat_map(list_names).sorted().dedup().collect()
+        found.iter().flat_map(list_names).ordered().dedup().collect()
     }
 
     /// Queries one DNS server after the other, until one replies.

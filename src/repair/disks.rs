@@ -15,6 +15,7 @@ use crate::terminal::Progress;
 use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::reply::Reply;
+use rce_cluster::model::sorting::Ordered;
 use rce_operations::decision::Announcement;
 use rce_operations::topology::plan::list_nodes;
 use rce_operations::topology::writers::{DiskTests, is_serving_primary};
@@ -87,7 +88,7 @@ pub(crate) fn announce_tests(
 /// Returns whether a disk was slow.
 pub(crate) async fn test_disks(session: &Session, servers: &[Target]) -> Result<bool> {
     let is_serving = |target: &&Target| is_serving_primary(&session.view, target);
-    let mut waiting = VecDeque::from_iter(servers.iter().sorted_by_key(is_serving));
+    let mut waiting = VecDeque::from_iter(servers.iter().ordered_by_key(is_serving));
     let mut progress = Progress::new(session.terminal);
     let mut has_slow_disk = false;
 

@@ -10,6 +10,7 @@ use super::key_file::file_reader::{Contents, KeyReader};
 use super::key_file::file_writer::{is_file_of_save, name_with_time};
 use super::session::Session;
 use rce_cluster::model::cluster_nodes::NodeId;
+use rce_cluster::model::sorting::Order;
 use rce_operations::origin::{IncidentEnd, Origin, Restored};
 use rce_operations::rejoin::links::ReplicaLink;
 use rce_polling::system_clock::wall_time;
@@ -178,7 +179,7 @@ pub(super) fn list_neighbours(path: &Path, start: &str) -> Vec<PathBuf> {
         entries.map(|entry| entry.file_name()).filter(|name| name.to_string_lossy().starts_with(start));
 
     let mut paths = Vec::from_iter(names.map(|name| path.with_file_name(name)));
-    paths.sort();
+    paths.order();
     paths
 }
 

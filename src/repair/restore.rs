@@ -9,8 +9,6 @@ use std::os::fd::AsFd;
 use std::os::unix::fs::FileTypeExt;
 use std::path::Path;
 
-use itertools::Itertools;
-
 use super::connection::{Connection, Consent};
 use super::earlier_file::{find_predecessor, record_restore};
 use super::error::{RepairError, Result};
@@ -27,6 +25,7 @@ use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::formats::{format_keys, format_seconds};
 use rce_cluster::model::slots::{SlotSet, compute_slot};
+use rce_cluster::model::sorting::Ordered;
 use rce_operations::arguments::Restore;
 use rce_operations::decision::{Announcement, Harm};
 use rce_operations::huge_keys::find_pause;
@@ -231,7 +230,7 @@ async fn confirm(
     huge: &[HugeKey],
 ) -> Result<()> {
     let mut announcement = announce(announcement, &session.view, keys);
-    let longest_first = huge.iter().sorted_by_key(|key| Reverse(key.size.estimate_seconds()));
+    let longest_first = huge.iter().ordered_by_key(|key| Reverse(key.size.estimate_seconds()));
     announcement
         .cautions
         .extend(longest_first.filter_map(|key| describe_pause(session, key)).take(NAMED_KEYS));

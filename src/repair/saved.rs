@@ -11,6 +11,7 @@ use super::key_file::file_reader::{KeyReader, has_end};
 use super::key_file::file_writer::{is_file_of_save, open_standard_output};
 use super::terminal::Terminal;
 use rce_cluster::model::formats::format_bytes;
+use rce_cluster::model::sorting::Ordered;
 use rce_operations::arguments::Saved;
 
 pub(super) async fn run(terminal: Terminal, arguments: &Saved) -> Result<()> {
@@ -48,7 +49,7 @@ async fn list_files(terminal: Terminal) -> Result<()> {
         .map_err(|error| RepairError::Failed(format!("Cannot read the working directory: {error}")))?;
     let names =
         entries.flatten().map(|entry| entry.file_name()).filter(|name| is_file_of_save(name.as_ref()));
-    let names = names.sorted().collect_vec();
+    let names = names.ordered().collect_vec();
     if names.is_empty() {
         terminal.print("The working directory has no file of `repair save`.");
     }

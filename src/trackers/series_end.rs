@@ -3,6 +3,7 @@
 
 use itertools::Itertools;
 
+use rce_cluster::model::sorting::Ordered;
 use rce_cluster::model::time::MonotonicTime;
 
 /// The time without an event after which a series has ended. For example, with a `factor` of 2 and `min_seconds` of 40, a series with a
@@ -28,7 +29,7 @@ impl SeriesEnd {
 /// longest pause may only separate two bursts: events after 0, 5, 300 and 305 seconds do not mean that a third burst follows.
 pub fn measure_second_longest_pause(times: impl Iterator<Item = MonotonicTime>) -> Option<f64> {
     let pauses = times.tuple_windows().map(|(one, next)| next.seconds_since(one));
-    pauses.sorted_by(f64::total_cmp).nth_back(1)
+    pauses.ordered_by(f64::total_cmp).nth_back(1)
 }
 
 #[cfg(test)]

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::finding::{Change, ChangeUnit, CheckState, EvidenceValue, Finding};
 use rce_cluster::model::grouping::group_by;
+use rce_cluster::model::sorting::Order;
 use rce_cluster::model::time::MonotonicTime;
 use rce_diagnosis::checks::{CheckResult, Symptom};
 use rce_trackers::rises::{Family, Rise, RiseTracker, SAME_TIME, Signal};
@@ -118,7 +119,7 @@ impl Observation {
         let highest = self.highest.entry((rise.signal.clone(), Arc::clone(&node.label))).or_default();
         if highest.iter().all(|known| known.at != rise.at) {
             highest.push(rise.clone());
-            highest.sort_by(|one, other| other.now.total_cmp(&one.now));
+            highest.order_by(|one, other| other.now.total_cmp(&one.now));
             highest.truncate(2);
         }
     }
@@ -136,7 +137,7 @@ impl Observation {
 
         let mut lines = Vec::new();
         for mut family in group_by(candidates, |(_, rise)| rise.signal.family()).into_values() {
-            family.sort_by(|(_, one), (_, other)| other.score().total_cmp(&one.score()));
+            family.order_by(|(_, one), (_, other)| other.score().total_cmp(&one.score()));
             let shown = family
                 .iter()
                 .min_by_key(|(node, rise)| (!finding.subject.nodes.contains(node), &rise.signal));
@@ -146,7 +147,7 @@ impl Observation {
             }
         }
 
-        lines.sort_by(|(one, _), (other, _)| other.total_cmp(one));
+        lines.order_by(|(one, _), (other, _)| other.total_cmp(one));
         if !lines.is_empty() {
             self.changes = lines.into_iter().take(MAX_CHANGES).map(|(_, change)| change).collect();
         }

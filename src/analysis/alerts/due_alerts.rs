@@ -27,6 +27,7 @@ use check_alerts::{AlertsByCheck, CheckAlerts, longest_absence};
 use places::{Places, group_by_place};
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::finding::CheckState;
+use rce_cluster::model::sorting::Order;
 use rce_diagnosis::checks::{CHECKS, Check, CheckResult, find_check};
 use report::new_ended_alert;
 
@@ -81,7 +82,7 @@ impl AlertTracker {
         forgotten::follow_causes(&mut self.checks, &unexplained, now);
 
         let mut alerts = self.end_and_report(&outcomes, poll);
-        alerts.sort_by_key(|alert| alert.severity);
+        alerts.order_by_key(|alert| alert.severity);
         alerts
     }
 

@@ -3,12 +3,11 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use itertools::Itertools;
-
 use super::steady_text::SteadyText;
 use super::text_format::Parts;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::finding::{Finding, Severity};
+use rce_cluster::model::sorting::Ordered;
 use rce_cluster::model::time::MonotonicTime;
 use rce_diagnosis::problems::{OpenFinding, Problems};
 
@@ -37,7 +36,7 @@ impl NodeFindings {
         let mut rows = Vec::new();
         let mut listed_by_node: BTreeMap<&str, Vec<OpenFinding<'_>>> = BTreeMap::new();
 
-        for open in problems.list_findings().sorted_by_key(OpenFinding::rank_causes_first) {
+        for open in problems.list_findings().ordered_by_key(OpenFinding::rank_causes_first) {
             let check = open.result.check;
             for node in list_nodes(open.finding, view) {
                 let listed = listed_by_node.entry(&node.label).or_default();

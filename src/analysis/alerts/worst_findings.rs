@@ -10,6 +10,7 @@ use super::alert::{Alert, AlertPlace};
 use super::description::TextSources;
 use super::text::MIN_TIME;
 use rce_cluster::model::finding::{CheckState, Finding};
+use rce_cluster::model::sorting::Order;
 use rce_cluster::model::time::MonotonicTime;
 use rce_diagnosis::checks::CheckResult;
 
@@ -35,7 +36,7 @@ impl WorstFindings {
 
         for result in results {
             let CheckState::Firing(findings) = &mut result.state else { continue };
-            findings.sort_by(|one, other| {
+            findings.order_by(|one, other| {
                 let by_kind = rank_kind(one).cmp(&rank_kind(other));
                 by_kind.then(other.magnitude.total_cmp(&one.magnitude))
             });

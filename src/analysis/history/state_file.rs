@@ -18,6 +18,7 @@ use crate::incidents::Incidents;
 use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::Member;
+use rce_cluster::model::sorting::Ordered;
 use rce_cluster::model::stored::shift_times;
 use rce_cluster::model::time::{MonotonicTime, WallClock, WallTime};
 use rce_trackers::Trackers;
@@ -104,7 +105,7 @@ impl StateIdentity {
         let PartialFile { state } = serde_json::from_slice(bytes).ok()?;
         Some(Self {
             seeds: state.seeds,
-            node_ids: state.members.iter().map(|member| member.id).sorted().collect(),
+            node_ids: state.members.iter().map(|member| member.id).ordered().collect(),
             polled_at: WallClock::ahead_by(state.wall_clock_ahead).to_wall_time(state.polled_at),
         })
     }
@@ -113,7 +114,7 @@ impl StateIdentity {
 impl SavedState {
     /// The ids of the members, ascending.
     pub fn list_node_ids(&self) -> Vec<NodeId> {
-        self.members.iter().map(|member| member.id).sorted().collect()
+        self.members.iter().map(|member| member.id).ordered().collect()
     }
 
     /// Returns the content of the file.

@@ -11,6 +11,7 @@ use super::timeline::Entry;
 use crate::alerts::RecordQuery;
 use rce_cluster::model::cluster_view::Member;
 use rce_cluster::model::finding::Severity;
+use rce_cluster::model::sorting::Order;
 use rce_cluster::model::time::MonotonicTime;
 use rce_diagnosis::checks::{Check, CheckResult, find_check};
 use rce_diagnosis::problems::OpenFinding;
@@ -167,7 +168,7 @@ pub(super) fn gather_groups(incidents: &mut [Arc<Incident>], all: &[OpenFinding<
     let now = poll.view.polled_at;
     let mut open = Vec::from_iter(incidents.iter_mut().filter(|incident| !incident.is_final));
     // The incident that takes over a group comes first: the one that is counting failures, or else one that has had an alert.
-    open.sort_by_key(|incident| (!incident.harm.is_ongoing(), incident.first_alert.is_none()));
+    open.order_by_key(|incident| (!incident.harm.is_ongoing(), incident.first_alert.is_none()));
 
     for carrier in all.iter().filter(|urgent| urgent.finding.carries_group) {
         let group = Vec::from_iter(all.iter().filter(|urgent| carrier.shares_group(urgent)));

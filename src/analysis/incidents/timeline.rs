@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use rce_cluster::model::control_characters::replace_control_characters;
 use rce_cluster::model::event_log::{Event, EventLog, LoggedEvent, NodeChange, TopologyChange};
 use rce_cluster::model::finding::Severity;
+use rce_cluster::model::sorting::Ordered;
 use rce_cluster::model::time::MonotonicTime;
 
 /// Maximum length of the text of an entry, in bytes.
@@ -65,7 +66,7 @@ impl Timeline {
         if entries.len() <= limit {
             return;
         }
-        let order = (0..entries.len()).sorted_by_key(|index| entries[*index].group()).collect_vec();
+        let order = (0..entries.len()).ordered_by_key(|index| entries[*index].group()).collect_vec();
         let groups = order.chunk_by(|one, other| entries[*one].group() == entries[*other].group());
         let count_kind = |index: usize| entries.iter().filter(|it| it.kind == entries[index].kind).count();
         if let Some(largest) = groups.max_by_key(|group| (group.len(), count_kind(group[0]))) {

@@ -13,6 +13,7 @@ use super::parts::{Lines, MYSELF, Part, ReplyKind, SkipReason, Skipped};
 use super::words::decode;
 use super::{MAX_ENTRIES, MAX_NODES, MAX_SKIPPED, PasteError, PastedText, other_texts};
 use rce_cluster::model::control_characters::replace_control_characters;
+use rce_cluster::model::sorting::Order;
 
 /// The fields of INFO that begin like those of CLUSTER INFO.
 const CLUSTER_FIELDS_OF_INFO: [&str; 2] = ["cluster_enabled", "cluster_connections"];
@@ -321,7 +322,7 @@ impl TextReader {
             self.skipped
                 .extend(quoted.map(|part| Skipped { lines: part.lines, reason: SkipReason::NotRecognised }));
         }
-        self.skipped.sort_by_key(|skipped| skipped.lines.first);
+        self.skipped.order_by_key(|skipped| skipped.lines.first);
     }
 
     fn end_part(&mut self) {

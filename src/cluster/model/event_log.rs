@@ -16,6 +16,7 @@ use super::cluster_nodes::{NodeId, Role};
 use super::cluster_view::Member;
 use super::finding::{Severity, Subject};
 use super::time::MonotonicTime;
+use crate::model::sorting::Order;
 use flush_command::FlushCommand;
 use mass_eviction::MassEviction;
 use restart::Restart;
@@ -190,7 +191,7 @@ impl EventLog {
     /// All events, newest first.
     pub fn newest_first(&self) -> Vec<&LoggedEvent> {
         let mut all: Vec<&LoggedEvent> = self.rings.iter().flatten().map(|record| &**record).collect();
-        all.sort_by_key(|record| record.seen_at);
+        all.order_by_key(|record| record.seen_at);
         all.reverse();
         all
     }

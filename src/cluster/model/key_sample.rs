@@ -9,6 +9,7 @@ use super::replying_node::buffer_kinds::BufferKind;
 use super::server_version::Feature;
 use super::slots::SlotSet;
 use super::time::MonotonicTime;
+use crate::model::sorting::Order;
 
 /// The most calls of `SCAN` in a sample. With the calls of `MEMORY USAGE`, it shows how many calls of `SCAN` came from exporters.
 pub const MAX_SCANS: usize = 15;
@@ -93,7 +94,7 @@ impl KeysByPrefix {
     pub fn list_largest(&self, count: usize, measure: impl Fn(&KeyEstimate) -> f64) -> BTreeSet<&str> {
         let sums = self.sum_with_descendants();
         let mut ranked = Vec::from_iter(&sums);
-        ranked.sort_by(|(_, one), (_, other)| measure(other).total_cmp(&measure(one)));
+        ranked.order_by(|(_, one), (_, other)| measure(other).total_cmp(&measure(one)));
 
         let mut largest = BTreeSet::new();
         let mut places = count;

@@ -6,6 +6,7 @@ use std::fmt;
 
 use crate::model::command_kinds::is_write;
 use crate::model::control_characters::replace_control_characters;
+use crate::model::sorting::Order;
 
 /// Connections that have been idle for more seconds than this are ignored, because healthy clients keep idle connections to all nodes.
 const MAX_IDLE: u64 = 10;
@@ -34,7 +35,7 @@ pub fn parse_redirected_clients(reply: &[u8]) -> RedirectedClients {
     }
     let count = by_name.values().sum();
     let mut names = Vec::from_iter(by_name);
-    names.sort_by_key(|(_, count)| Reverse(*count));
+    names.order_by_key(|(_, count)| Reverse(*count));
     RedirectedClients { count, names: names.iter().take(MAX_NAMES).cloned().collect() }
 }
 

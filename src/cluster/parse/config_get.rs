@@ -12,6 +12,7 @@ use crate::model::info::Info;
 use crate::model::node_snapshot::Settings;
 use crate::model::node_snapshot::setting_index::SettingIndex;
 use crate::model::reply::Reply;
+use crate::model::sorting::Ordered;
 
 /// Parses the settings, and sorts them by name. Nodes with equal settings share one entry of `known`, which is found by a hash of the
 /// reply. `parse_lines` parses the `name:value` lines from which the `SettingIndex` is built.
@@ -28,7 +29,7 @@ pub(super) fn parse_settings(
     let settings = known.entry(hashes.fold(0, u64::wrapping_add)).or_insert_with(|| {
         let pairs =
             reply.pairs().filter_map(|(name, value)| Some((name.to_owned(), value.text()?.to_owned())));
-        Arc::new(SettingIndex::new(Settings(pairs.sorted().collect()), parse_lines))
+        Arc::new(SettingIndex::new(Settings(pairs.ordered().collect()), parse_lines))
     });
     Ok(Arc::clone(settings))
 }

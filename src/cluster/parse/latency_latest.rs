@@ -3,6 +3,7 @@
 use crate::model::errors::ParseError;
 use crate::model::node_snapshot::LatencyEvent;
 use crate::model::reply::Reply;
+use crate::model::sorting::Order;
 use crate::model::time::WallTime;
 
 /// Parses the events, ascending by name.
@@ -10,7 +11,7 @@ pub(super) fn parse_latency_events(reply: &Reply) -> Result<Vec<LatencyEvent>, P
     let events = reply.array().ok_or_else(|| ParseError::new("an array", "LATENCY LATEST"))?;
     let events: Option<Vec<_>> = events.iter().map(parse_event).collect();
     let mut events = events.ok_or_else(|| ParseError::new("[event, time, latest, max]", "LATENCY LATEST"))?;
-    events.sort_by(|a, b| a.event.cmp(&b.event));
+    events.order_by(|a, b| a.event.cmp(&b.event));
     Ok(events)
 }
 

@@ -7,6 +7,7 @@ use crate::model::finding::situation;
 use crate::model::formats::format_seconds;
 use crate::model::node_snapshot::PrimaryLink;
 use crate::model::plural::{format_count, format_count_with};
+use crate::model::sorting::Order;
 
 pub enum Promotion {
     /// Nothing that is known prevents the promotion.
@@ -74,7 +75,7 @@ pub fn is_missed_by_primary(view: &ClusterView, replica: &Member) -> bool {
     let online = replication.replicas.iter().filter(|line| line.state == "online").count();
     let mut likely =
         Vec::from_iter(replicas_of(view, primary).filter(|node| node.link().is_none_or(|link| link.up)));
-    likely.sort_by_key(|node| {
+    likely.order_by_key(|node| {
         let is_listed = view.connection_at_primary(node).is_some_and(|line| line.state == "online");
         (!node.is_link_up(), !is_listed, node.flagged_by)
     });

@@ -7,6 +7,7 @@ use super::capacity::list_weaknesses;
 use super::copies::compare_copies;
 use super::missing_keys::lacks_keys_of;
 use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::sorting::Order;
 
 /// Whether `other` has provably more writes than `node`, and would keep them as a primary. A copy without keys is never better.
 pub fn is_better_copy(view: &ClusterView, other: &Member, node: &Member) -> bool {
@@ -31,7 +32,7 @@ fn would_lose_keys(view: &ClusterView, replica: &Member) -> bool {
 /// first, then the one whose link was up last, and then the one with more keys.
 pub fn rank_replicas<'a>(view: &ClusterView, nodes: impl IntoIterator<Item = &'a Member>) -> Vec<&'a Member> {
     let mut rest = Vec::from_iter(nodes);
-    rest.sort_by_cached_key(|node| {
+    rest.order_by_key(|node| {
         let weaknesses = list_weaknesses(view, node);
         let harm = (weaknesses.iter().any(|it| it.loses_keys), !weaknesses.is_empty());
         (
@@ -67,6 +68,6 @@ pub fn rank_for_handover<'a>(
     measure_lag: impl Fn(&Member) -> u64,
 ) -> Vec<&'a Member> {
     let mut replicas = Vec::from_iter(replicas);
-    replicas.sort_by_key(|replica| measure_lag(replica));
+    replicas.order_by_key(|replica| measure_lag(replica));
     replicas
 }

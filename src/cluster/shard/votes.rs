@@ -4,6 +4,7 @@ use itertools::{EitherOrBoth, merge_join_by};
 
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::sorting::Order;
 
 #[derive(Clone, Debug)]
 pub struct Votes {
@@ -76,7 +77,7 @@ impl Votes {
     /// Adds the votes of the voting primaries among these nodes.
     pub fn add(&mut self, view: &ClusterView, nodes: impl IntoIterator<Item = NodeId>) {
         self.voters.extend(nodes.into_iter().filter(|id| view.is_voting_primary(*id)));
-        self.voters.sort();
+        self.voters.order();
         self.voters.dedup();
     }
 

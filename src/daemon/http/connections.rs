@@ -16,6 +16,7 @@ use tokio::time::{Instant, timeout};
 
 use super::unread_responses::{BodyMemory, UnreadResponse, choose_connections};
 use rce_cluster::model::log_message;
+use rce_cluster::model::sorting::Order;
 use rce_polling::config::Web;
 
 /// At the connection limit, a client with at least this many connections loses its oldest ones, even if they have open requests. It loses
@@ -157,10 +158,10 @@ impl ConnectionTable {
         let mut candidates: Vec<_> = self.connections.iter().map(|it| (it.requests.phase(), it)).collect();
         if count >= MANY_CONNECTIONS {
             candidates.retain(|(_, connection)| connection.client == client);
-            candidates.sort_by_key(|((_, since), _)| *since);
+            candidates.order_by_key(|((_, since), _)| *since);
         } else {
             candidates.retain(|((phase, _), _)| *phase != Phase::Busy);
-            candidates.sort_by_key(|(phase_and_since, _)| *phase_and_since);
+            candidates.order_by_key(|(phase_and_since, _)| *phase_and_since);
         }
 
         // A client with many connections loses several at once, because it may connect again and again while others wait.

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use bytes::Bytes;
+use rce_cluster::model::sorting::Order;
 
 /// The memory of a response body. Clients that get the same cached body share it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -33,7 +34,7 @@ pub(super) struct UnreadResponse {
 /// Chooses the connections to close, so that the bodies of the others take at most `limit` bytes. The largest body does not count, so
 /// that a response of any size can be served.
 pub(super) fn choose_connections(mut responses: Vec<UnreadResponse>, limit: usize) -> BTreeSet<usize> {
-    responses.sort_by_key(|response| response.body.bytes as u128 * response.age.as_nanos());
+    responses.order_by_key(|response| response.body.bytes as u128 * response.age.as_nanos());
 
     let mut closed = BTreeSet::new();
     let mut kept = BTreeSet::new();

@@ -10,6 +10,7 @@ use rce_analysis::paste::{
 };
 use rce_analysis::poll_result::AnalysisSettings;
 use rce_cluster::model::control_characters::replace_control_characters;
+use rce_cluster::model::sorting::Order;
 use rce_cluster::model::text_encoding::convert_to_utf8;
 use rce_polling::bounded_read::{read_file, read_stream};
 
@@ -147,7 +148,7 @@ fn list_files(folder: &Path, depth: usize, is_wanted: &dyn Fn(&Path) -> bool) ->
         paths.push(entry?.path());
     }
     paths.retain(|path| !path.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b".")));
-    paths.sort();
+    paths.order();
 
     let mut files = Vec::new();
     for path in paths {

@@ -15,6 +15,7 @@ use crate::checks::Check;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::finding::{Finding, role};
 use rce_cluster::model::service::ServiceFacts;
+use rce_cluster::model::sorting::Order;
 
 /// A role that is never assigned, for an argument without nodes.
 const NONE: &str = "NONE";
@@ -98,7 +99,7 @@ impl<'a> StepList<'a> {
         missing.retain(|node| !node.is_up() && !promoted.contains(&node.id) && !view.facts.is_managed());
         missing
             .retain(|node| !node.owns_slots() || view.followers(node.id).any(|it| promoted.contains(&it.id)));
-        missing.sort_by_key(|node| &node.label);
+        missing.order_by_key(|node| &node.label);
 
         self.progress.forget_copies();
         self.last_saving = None;

@@ -7,6 +7,7 @@ use itertools::Itertools;
 
 use super::values::parse_source;
 use super::{Hold, Operation, Release, Repair};
+use rce_cluster::model::sorting::Ordered;
 
 const SEPARATOR: &str = ",";
 
@@ -55,7 +56,7 @@ impl Repair {
         // Calls for the same node may share a file: a node of an unknown shard rejoins at each possible primary, and is saved only once.
         let files =
             calls.iter().filter_map(|call| Some((call.operation.find_written_file()?, call.name_subject())));
-        if has_duplicates(files.sorted().dedup().map(|(file, _)| file)) {
+        if has_duplicates(files.ordered().dedup().map(|(file, _)| file)) {
             return Err(
                 "With --each, each node needs a file of its own. Separate the files by commas.".to_owned()
             );
@@ -147,7 +148,7 @@ impl Operation {
 }
 
 fn has_duplicates(values: impl Iterator<Item: Ord + Clone>) -> bool {
-    values.sorted().tuple_windows().any(|(one, next)| one == next)
+    values.ordered().tuple_windows().any(|(one, next)| one == next)
 }
 
 #[cfg(test)]

@@ -4,6 +4,7 @@ use super::plan::{Decision, NodeCommand, Plan, Stop, find_replying, list_nodes};
 use rce_cluster::model::cluster_nodes::{FailureFlag, NodeId};
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::plural::format_count;
+use rce_cluster::model::sorting::Order;
 use rce_cluster::shard::find_harm;
 
 /// The setting with which a node refuses all keys while any slot is not served.
@@ -21,7 +22,7 @@ pub fn decide(view: &ClusterView, name: &str, value: &str, named: &[NodeId]) -> 
     if named.is_empty() {
         let (mut replying, silent): (Vec<_>, Vec<_>) = view.members.iter().partition(|member| member.is_up());
         // A higher limit must reach the replicas before their primary uses it.
-        replying.sort_by_key(|member| member.is_primary());
+        replying.order_by_key(|member| member.is_primary());
         ids = replying.iter().map(|member| member.id).collect();
         if !silent.is_empty() {
             cautions.push(format!("These nodes do not reply, and keep their value: {}.", list_nodes(silent)));

@@ -7,6 +7,7 @@ use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::server_version::Feature;
+use rce_cluster::model::sorting::Ordered;
 use rce_cluster::shard::{
     Votes, find_promotion_blocker, is_serving, list_complete_replicas, list_weaknesses,
 };
@@ -34,7 +35,7 @@ pub fn list_writers<T>(view: &ClusterView, plan: &Plan<T>) -> Vec<Target> {
         let members = view.members.iter().filter(|node| node.is_up());
         writers.extend(members.filter_map(Member::replies_at).cloned());
     }
-    writers.into_iter().sorted().dedup().collect()
+    writers.into_iter().ordered().dedup().collect()
 }
 
 /// Chooses which of the `writers` of a plan are tested. The test blocks a server, so as many serving primaries are spared as could stop

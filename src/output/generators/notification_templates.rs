@@ -4,6 +4,8 @@
 //! in each template, because a template cannot escape the output of another, and because the Prometheus Operator needs each template
 //! complete in one field.
 
+use rce_cluster::model::sorting::Order;
+
 const FILE_HEADER: &str = "\
 {{/* Notification templates for the alerts of redis-cluster-exporter, for Alertmanager 0.25 and later. `export` renews this file.
 To change a template, define it again in a file of your own that Alertmanager loads after this one.
@@ -231,7 +233,7 @@ pub fn list_templates() -> Vec<(&'static str, String)> {
     let titles = TITLES.map(|(name, escape)| (name, format_title(escape)));
     let mut templates = Vec::from(titles);
     templates.extend(TEXTS.iter().map(|format| (format.name, format_text(format))));
-    templates.sort_by_key(|(name, _)| name.split('.').next());
+    templates.order_by_key(|(name, _)| name.split('.').next());
     templates
 }
 

@@ -3,12 +3,12 @@
 
 mod secrets;
 
-use itertools::Itertools;
 use serde_json::{Map, Value};
 
 use super::errors::{ConfigErrors, Report};
 use super::sources::Sources;
 use rce_cluster::model::control_characters::escape_in_json;
+use rce_cluster::model::sorting::Ordered;
 use secrets::remove_secrets;
 
 /// The configuration file that explains every key.
@@ -76,7 +76,7 @@ fn make_portable(keys: &mut Keys) {
 /// Renders keys with their comments. Values are JSON, which YAML reads.
 fn render_keys(keys: &Keys, before_first: &str) -> String {
     let indent = " ".repeat(before_first.len());
-    let sorted = keys.iter().sorted_by_key(|(key, _)| (*key != "name", *key != "seeds"));
+    let sorted = keys.iter().ordered_by_key(|(key, _)| (*key != "name", *key != "seeds"));
     let mut text = String::new();
     for (n, (key, value)) in sorted.enumerate() {
         for line in find_comment(key) {

@@ -7,6 +7,7 @@ use super::background_reads::BackgroundReads;
 use crate::dns::Resolver;
 use rce_cluster::model::address::Address;
 use rce_cluster::model::cluster_view::ClusterView;
+use rce_cluster::model::sorting::Order;
 
 /// Names that are resolved at the same time.
 const MAX_LOOKUPS: usize = 32;
@@ -36,7 +37,7 @@ impl EndpointNames {
     ) {
         if self.waiting.is_empty() && self.lookups.is_empty() {
             self.waiting = view.named_endpoints().into_iter().map(|(_, name)| name.clone()).collect();
-            self.waiting.sort();
+            self.waiting.order();
             results.retain(|name, _| self.waiting.binary_search(name).is_ok());
             self.waiting.retain(|name| is_slow_poll || !results.contains_key(name));
         }

@@ -27,6 +27,7 @@ use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::errors::{CommandError, QueryError};
 use rce_cluster::model::node_snapshot::KeyCount;
 use rce_cluster::model::slots::SlotSet;
+use rce_cluster::model::sorting::Order;
 use rce_cluster::model::time::MonotonicTime;
 
 /// Slots that are counted in one pipeline: some 60 µs of server time.
@@ -162,7 +163,7 @@ impl KeyCounter {
                 due.push((next_count, target, node_table));
             }
         }
-        due.sort_by_key(|(next_count, ..)| *next_count);
+        due.order_by_key(|(next_count, ..)| *next_count);
 
         let admitted = due.into_iter().find_map(|(_, target, node_table)| {
             Some((target, node_table, nodes.admit(view, node_table.myself, ReadKind::KeyCount).ok()?))

@@ -8,6 +8,7 @@ use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::finding::{Finding, Subject};
 use rce_cluster::model::read_failure::ReadFailure;
+use rce_cluster::model::sorting::Order;
 use rce_cluster::parse::client_list::RedirectedClients;
 use rce_cluster::parse::parse_redirected_clients;
 use rce_diagnosis::checks::{ExtraQuery, Note};
@@ -60,7 +61,7 @@ pub(super) async fn note_clients(result: &PollResult, nodes: &Nodes) -> Vec<Note
             replicas.push((member, redirects));
         }
     }
-    replicas.sort_by(|one, other| other.1.total_cmp(&one.1));
+    replicas.order_by(|one, other| other.1.total_cmp(&one.1));
 
     let mut notes = Vec::new();
     for (member, redirects) in replicas.into_iter().take(MAX_NOTES) {

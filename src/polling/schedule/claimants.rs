@@ -8,6 +8,7 @@ use std::sync::Arc;
 use rce_cluster::model::cluster_nodes::Role;
 use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::slots::SlotSet;
+use rce_cluster::model::sorting::Order;
 
 /// Returns the positions of the nodes whose tables contradict each other, with the claimants of the same slots next to each other.
 /// Conflicts about the `confirmed` slots need no further reading.
@@ -21,7 +22,7 @@ pub(super) fn find_claimants(snapshots: &[Arc<NodeSnapshot>], confirmed: &SlotSe
     // A seed can be a second address of a node, so duplicates are removed. Otherwise the node would conflict with itself.
     let mut primaries =
         Vec::from_iter(claims.iter().map(|(_, row)| *row).filter(|row| row.role == Some(Role::Primary)));
-    primaries.sort_by_key(|row| row.id);
+    primaries.order_by_key(|row| row.id);
     primaries.dedup_by_key(|row| row.id);
     for row in primaries {
         conflicting.insert_all(&row.slots.intersection(&claimed));

@@ -13,6 +13,7 @@ use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_view::Member;
 use rce_cluster::model::shell_quote::quote_for_shell;
 use rce_cluster::model::slots::SlotSet;
+use rce_cluster::model::sorting::Ordered;
 use rce_daemon::run::output::print_error;
 use rce_operations::key_access::{find_arriving_slots, find_importing_slots};
 use rce_operations::topology::plan::NodeCommand;
@@ -115,7 +116,7 @@ impl Session {
         self.prepare_removal_of_marks().await;
         let mut result = Ok(());
         let targets = self.leftovers.commands.iter().rev().map(|command| command.target.clone());
-        for target in targets.sorted().dedup().collect_vec() {
+        for target in targets.ordered().dedup().collect_vec() {
             let commands = self.leftovers.commands.iter().rev().filter(|command| command.target == target);
             let commands = commands.map(|command| &command.words).collect_vec();
             match self.send_until_accepted(&target, &commands).await {

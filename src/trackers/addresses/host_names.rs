@@ -5,13 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use itertools::Itertools;
 use serde::{Deserialize, Serialize};
 
 use crate::per_node::PerNode;
 use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, HostName, Member, can_have_name, find_pod};
+use rce_cluster::model::sorting::Ordered;
 
 /// Longest name that DNS allows.
 const MAX_LENGTH: usize = 253;
@@ -35,7 +35,7 @@ impl HostNameTracker {
         let mut found = std::mem::take(&mut self.found);
 
         // Nodes that reply come first, because a node that is down only gets a pod name that no other node has.
-        for member in view.members.iter().sorted_by_key(|member| !member.is_up()) {
+        for member in view.members.iter().ordered_by_key(|member| !member.is_up()) {
             if let Some(announced) = view.hostname_of(member).filter(|name| is_useful(name, member.ip())) {
                 self.names.insert(member.id, Arc::clone(announced));
             } else if let Some(names) = found.remove(&member.id) {

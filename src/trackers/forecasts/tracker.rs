@@ -24,6 +24,7 @@ use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::hosts::Hosts;
 use rce_cluster::model::replying_node::buffer_kinds::BufferKind;
+use rce_cluster::model::sorting::Order;
 use rce_cluster::model::time::MonotonicTime;
 
 /// The most samples that may be missed in a row, which is one day. After a longer pause the history begins again.
@@ -149,7 +150,7 @@ impl ForecastTracker {
                 None => all.push(forecast.clone()),
             }
         }
-        all.sort_by(|one, other| one.seconds_left().total_cmp(&other.seconds_left()));
+        all.order_by(|one, other| one.seconds_left().total_cmp(&other.seconds_left()));
 
         Forecasts { all: all.into(), growing_buffers: self.growing_buffers.clone(), sizes_with_ttl, nearness }
     }

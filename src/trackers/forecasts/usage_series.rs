@@ -11,6 +11,7 @@
 
 use std::collections::VecDeque;
 
+use rce_cluster::model::sorting::Order;
 use serde::{Deserialize, Serialize};
 
 /// Seconds between two samples.
@@ -298,7 +299,7 @@ impl UsageSeries {
         let earlier = Vec::from_iter(self.scales[HOURS].peaks.iter().rev().skip(compared_hours).copied());
         let mut days = Vec::from_iter(earlier.chunks(24).map(|day| day.iter().copied().fold(0.0, f32::max)));
         let last_day = days.first().copied().unwrap_or(0.0);
-        days.sort_by(|one, other| other.total_cmp(one));
+        days.order_by(|one, other| other.total_cmp(one));
         days.get(usize::from(days.len() > 3)).map_or(0.0, |day| day.max(last_day))
     }
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::counters::measure_growth;
 use rce_cluster::model::node_snapshot::SlotStat;
+use rce_cluster::model::sorting::Order;
 
 /// Number of hot slots that are reported by CPU time. As many more are reported by network traffic.
 const SLOTS_OF_KIND: usize = 5;
@@ -45,7 +46,7 @@ pub fn find_hot_slots(first: &[SlotStat], last: &[SlotStat], seconds: f64) -> Ve
 
 /// Removes the slots with the highest `load` from `slots`, and returns them in descending order. Slots without any load are left out.
 fn take_highest(slots: &mut Vec<HotSlot>, load: fn(&HotSlot) -> f64) -> Vec<HotSlot> {
-    slots.sort_by(|one, other| load(other).total_cmp(&load(one)));
+    slots.order_by(|one, other| load(other).total_cmp(&load(one)));
     let count = slots.iter().take(SLOTS_OF_KIND).filter(|slot| load(slot) > 0.0).count();
     slots.drain(..count).collect()
 }

@@ -8,6 +8,7 @@ use super::calls::Calls;
 use super::facts::is_own_error;
 use super::reading::Growth;
 use rce_cluster::model::error_codes::{NOSCRIPT, PERMANENT_REFUSALS, REDIRECTS, WRONGPASS};
+use rce_cluster::model::sorting::Order;
 
 /// Removes the errors of the `ignored` commands. Errors that show a refusal or a bad state of the server still count for these commands.
 pub(super) fn remove_ignored_errors(growth: &mut Growth<'_>, ignored: &[String]) {
@@ -89,7 +90,7 @@ fn can_be_ignored(code: &str) -> bool {
 fn take_best_fit(errors: &mut BTreeMap<&'static str, f64>, wanted: f64) -> f64 {
     let mut counts =
         Vec::from_iter(errors.iter_mut().filter(|(code, _)| can_be_ignored(code)).map(|(_, count)| count));
-    counts.sort_by(|a, b| b.total_cmp(a));
+    counts.order_by(|a, b| b.total_cmp(a));
     let first = counts.iter().rposition(|count| **count >= wanted).unwrap_or(0);
     let mut taken = 0.0;
     for count in counts.into_iter().skip(first) {

@@ -15,6 +15,7 @@ use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::errors::QueryError;
 use rce_cluster::model::reply::Reply;
 use rce_cluster::model::server_version::Feature;
+use rce_cluster::model::sorting::Order;
 use rce_cluster::model::time::{MonotonicTime, WallTime};
 use rce_cluster::model::watched_keys::key_commands::KeyCall;
 use rce_cluster::model::watched_keys::{KeyFailure, MAX_CLUSTER_GROUPS, WatchedKey};
@@ -138,7 +139,7 @@ impl ReadPlan {
         reply_bytes: u64,
     ) -> Option<Vec<KeyCall>> {
         let mut queue = self.queues.remove(&node.id)?;
-        queue.sort_by_key(|index| {
+        queue.order_by_key(|index| {
             let key = &self.keys[*index];
             (key.due.map(|due| due.stage), key.stream.failures)
         });

@@ -14,6 +14,7 @@ use super::{Goal, Load, Measure, Move, MovePlan, NodeLoad};
 use rce_cluster::model::check_limits::Limits;
 use rce_cluster::model::formats::format_bytes;
 use rce_cluster::model::slots::SlotSet;
+use rce_cluster::model::sorting::Order;
 
 /// Differences from the mean that are not worth a move, as a share of the mean. This is the threshold of `redis-cli --cluster rebalance`.
 const TOLERANCE: f64 = 0.02;
@@ -243,7 +244,7 @@ impl Planner<'_> {
         }
 
         amounts.retain(|(_, amount)| *amount > 0.0);
-        amounts.sort_by(|one, other| one.1.total_cmp(&other.1));
+        amounts.order_by(|one, other| one.1.total_cmp(&other.1));
         merge_small_amounts(amounts, self.mean_of_slots().max(mean * TOLERANCE / 2.0))
     }
 
@@ -252,7 +253,7 @@ impl Planner<'_> {
     fn level_after_drain(&self) -> f64 {
         let targets = (0..self.nodes.len()).filter(|index| !self.is_source[*index] && !self.is_full[*index]);
         let mut loads: Vec<f64> = targets.map(|index| self.load(index)).collect();
-        loads.sort_by(f64::total_cmp);
+        loads.order_by(f64::total_cmp);
 
         let mut sum = self.drained.map_or(0.0, |drained| self.load(drained));
         let mut level = 0.0;
@@ -275,7 +276,7 @@ impl Planner<'_> {
             let mean = total / source.slots.len().max(1) as f64;
             let heavy = (HEAVY_FACTOR * mean).max(HEAVY_RATIO * total);
             // Heavy slots by load, then those of average load, then light ones, both in the order of their numbers.
-            candidates.sort_by(|(_, one), (_, other)| {
+            candidates.order_by(|(_, one), (_, other)| {
                 let one = one.get(self.measure);
                 let other = other.get(self.measure);
                 if one > heavy || other > heavy {

@@ -11,6 +11,7 @@ use rce_cluster::model::finding::{CheckState, EvidenceValue, Finding, Subject, r
 use rce_cluster::model::formats::join_first;
 use rce_cluster::model::plural::{choose_form, format_count};
 use rce_cluster::model::slots::SlotSet;
+use rce_cluster::model::sorting::{Order, Ordered};
 use rce_diagnosis::checks::{
     CLUSTER_NOT_FORMED, CheckResult, MIGRATION_STALLED, NODE_UNREACHABLE, ORPHANED_KEYS, REPLICAS_MISSING,
     SLOT_MAPS_DISAGREE, SLOTS_UNCOVERED, SPLIT_BRAIN,
@@ -63,7 +64,7 @@ fn list_owners(report: &Report) -> impl Iterator<Item = (&CheckedNode, &SlotSet)
 pub(in crate::paste) fn count_owners_of_all_slots(report: &Report) -> Option<usize> {
     let is_complete = SlotSet::union_of(list_owners(report).map(|(_, slots)| slots)) == SlotSet::all();
     is_complete
-        .then(|| list_owners(report).map(|(node, _)| (&node.id, &node.address)).sorted().dedup().count())
+        .then(|| list_owners(report).map(|(node, _)| (&node.id, &node.address)).ordered().dedup().count())
 }
 
 fn find_empty_cluster(report: &Report) -> Decision {
@@ -128,7 +129,7 @@ fn find_uncovered_slots(report: &Report) -> Decision {
     let finding =
         Finding::new(subject, headline).with_details(details).with_optional_evidence("slots", missing);
     let finding = finding.with_list("replicas_without_primary", orphans);
-    Some(vec![finding.with_list("not_reached", report.unreachable.iter().sorted().dedup())])
+    Some(vec![finding.with_list("not_reached", report.unreachable.iter().ordered().dedup())])
 }
 
 /// The replicas whose primary is missing: by the warnings of redis-cli, and by its list of nodes if that is whole.
@@ -142,7 +143,7 @@ fn list_orphans(report: &Report) -> Vec<&Address> {
     }
 
     orphans.extend(&report.orphans);
-    orphans.sort();
+    orphans.order();
     orphans.dedup();
     orphans
 }
@@ -186,7 +187,7 @@ fn find_split_brain(report: &Report) -> Decision {
 /// Finds the nodes that have not replied to redis-cli. No report clears this check, because redis-cli leaves out a node that replies
 /// and is flagged as FAIL, and because people leave out errors.
 fn find_unreachable_nodes(report: &Report) -> Decision {
-    let nodes = report.unreachable.iter().sorted().dedup().collect_vec();
+    let nodes = report.unreachable.iter().ordered().dedup().collect_vec();
     let headline = format!("No reply from {}.", join_first(&nodes, 1));
     let who = match nodes[..] {
         [_] => "This node is".to_owned(),
@@ -230,7 +231,7 @@ fn find_open_slots(report: &Report) -> Decision {
 
     let subject = Subject {
         slots: open.non_empty(),
-        ..Subject::nodes(states.map(|((_, address), _)| address).sorted().dedup())
+        ..Subject::nodes(states.map(|((_, address), _)| address).ordered().dedup())
     };
     Some(vec![
         Finding::new(subject, headline)

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use itertools::Itertools;
 
 use super::ClusterView;
+use crate::model::sorting::{Order, Ordered};
 
 /// Groups the members that replied with a node table: members that report each other as healthy are in one group.
 /// Largest group first, each ascending. A member that is missing in the tables of all others is a group of its own.
@@ -25,12 +26,12 @@ pub(super) fn find_partitions(view: &ClusterView) -> Vec<Vec<usize>> {
     }
 
     let mut groups: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
-    for index in tables.iter().flat_map(|reported| &reported.reported_by).copied().sorted() {
+    for index in tables.iter().flat_map(|reported| &reported.reported_by).copied().ordered() {
         groups.entry(sets.find_lowest(index)).or_default().push(index);
     }
 
     let mut groups: Vec<Vec<usize>> = groups.into_values().collect();
-    groups.sort_by_key(|group| (std::cmp::Reverse(group.len()), group[0]));
+    groups.order_by_key(|group| (std::cmp::Reverse(group.len()), group[0]));
     groups
 }
 

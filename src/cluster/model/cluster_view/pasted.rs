@@ -6,6 +6,7 @@ use super::{ClusterView, Member};
 use crate::model::cluster_nodes::{NodeId, Role};
 use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::slots::SlotSet;
+use crate::model::sorting::Order;
 
 impl ClusterView {
     /// Whether a member counts as running: it replies; or, in pasted text, its peers report it as healthy.
@@ -50,5 +51,5 @@ pub(super) fn add_unlisted_members(members: &mut Vec<Member>, snapshots: &[Arc<N
         });
     }
 
-    members.sort_by(|a, b| (&a.label, a.id).cmp(&(&b.label, b.id)));
+    members.order_by(|a, b| (&a.label, a.id).cmp(&(&b.label, b.id)));
 }

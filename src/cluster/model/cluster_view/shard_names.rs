@@ -6,6 +6,7 @@ use std::sync::Arc;
 use super::{ClusterView, Member};
 use crate::model::cluster_nodes::{NodeId, Role};
 use crate::model::grouping::group_by;
+use crate::model::sorting::Order;
 
 pub(super) fn assign_shards(view: &mut ClusterView, previous: Option<&ClusterView>) {
     for (primary, mut indices) in
@@ -13,7 +14,7 @@ pub(super) fn assign_shards(view: &mut ClusterView, previous: Option<&ClusterVie
     {
         // Puts the primary first, so that its shard id is preferred. The id is queried rarely, so a replica that has just joined may
         // still show that of its former shard.
-        indices.sort_by_key(|index| view.members[*index].id != primary);
+        indices.order_by_key(|index| view.members[*index].id != primary);
         let name = find_name(view, &view.members_at(&indices), previous);
         for index in indices {
             view.members[index].shard = name.clone();

@@ -7,6 +7,7 @@ use serde_json::json;
 
 use super::directory::Changes;
 use rce_cluster::model::finding::Severity;
+use rce_cluster::model::sorting::Order;
 use rce_output::generators::{EMAIL, OPSGENIE, Receivers};
 
 const CONTENTS: &str = "
@@ -58,7 +59,7 @@ pub(super) fn list_receiver_tasks(receivers: &Receivers, secrets: &Path) -> Vec<
         }
     }
 
-    tasks.sort();
+    tasks.order();
     tasks.dedup();
     tasks
 }

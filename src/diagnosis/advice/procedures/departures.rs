@@ -5,6 +5,7 @@ use itertools::Itertools;
 use super::Call;
 use rce_cluster::model::cluster_view::Member;
 use rce_cluster::model::finding::{Finding, role};
+use rce_cluster::model::sorting::Ordered;
 use rce_cluster::shard::{Presence, rank_replicas};
 use rce_operations::holds::list_endangered_replicas;
 use rce_operations::topology::forget::list_remaining_replicas;
@@ -79,7 +80,7 @@ pub(super) fn replace(call: &Call<'_>) -> Finding {
         }
     }
 
-    let primaries = primaries.into_iter().sorted_by_key(|it| &it.label).dedup_by(|a, b| a.id == b.id);
+    let primaries = primaries.into_iter().ordered_by_key(|it| &it.label).dedup_by(|a, b| a.id == b.id);
     call.name_nodes(role::GONE)
         .with_nodes(role::HOLDING, holding)
         .with_nodes(role::CUTOFF, cut_off)

@@ -9,6 +9,7 @@ use super::Call;
 use rce_cluster::model::cluster_view::{ClusterView, Member, find_successor_in_pod};
 use rce_cluster::model::finding::{Finding, role};
 use rce_cluster::model::shell_quote::quote_for_shell;
+use rce_cluster::model::sorting::Ordered;
 use rce_cluster::shard::Presence;
 
 /// The namespace and the name of a StatefulSet.
@@ -76,7 +77,7 @@ fn find_removed_pods(view: &ClusterView) -> Vec<(StatefulSet<'_>, Range<usize>, 
 
     // Deleted pods have no name in DNS. If the named pods are numbered from 0 without a gap, the unnamed nodes get the next numbers.
     if let Ok(pods) = sets.values_mut().exactly_one()
-        && pods.iter().map(|(number, _)| *number).sorted().eq(0..pods.len())
+        && pods.iter().map(|(number, _)| *number).ordered().eq(0..pods.len())
         && unnamed.iter().all(|node| is_missing(node))
         && view.non_members.is_empty()
     {

@@ -7,6 +7,7 @@ use itertools::Itertools;
 use super::{Call, OUTSIDER, SWAPPED, pods, promotions};
 use rce_cluster::model::cluster_view::Member;
 use rce_cluster::model::finding::{Finding, role};
+use rce_cluster::model::sorting::Ordered;
 use rce_cluster::shard::Presence::{Connected, CutOff, Silent, Stopped};
 use rce_cluster::shard::{find_possible_owner, find_root};
 
@@ -173,7 +174,7 @@ pub(super) fn rejoin_several(call: &Call<'_>) -> Finding {
         .with_nodes(role::RENEWED, list(&single, role::RENEWED))
         .with_nodes(silent_role, owners.into_iter().chain(silent))
         .with_nodes("STOPPED", stopped)
-        .with_nodes(role::CUTOFF, running.sorted_by_key(|node| &node.label).dedup_by(|a, b| a.id == b.id))
+        .with_nodes(role::CUTOFF, running.ordered_by_key(|node| &node.label).dedup_by(|a, b| a.id == b.id))
         .with_nodes(role::RESCUED, rescued)
         .with_nodes(role::HOLDING, holding)
 }

@@ -5,6 +5,7 @@ use itertools::Itertools;
 use super::Call;
 use rce_cluster::model::cluster_view::Member;
 use rce_cluster::model::finding::{Finding, role};
+use rce_cluster::model::sorting::Ordered;
 
 /// Assigns the roles for changing a setting. The three arguments are the setting, the values, and the nodes. There is one value
 /// for all nodes, or one for each node.
@@ -57,7 +58,7 @@ pub(super) fn hold_back_syncs(call: &Call<'_>) -> Finding {
 fn list_primaries<'a>(call: &Call<'a>) -> Vec<&'a Member> {
     let mut nodes = call.nodes(0);
     nodes.retain(|node| call.progress.is_running(node, call.view) && !call.view.facts.refuses("CONFIG SET"));
-    nodes.into_iter().sorted_by_key(|node| &node.label).dedup_by(|a, b| a.id == b.id).collect()
+    nodes.into_iter().ordered_by_key(|node| &node.label).dedup_by(|a, b| a.id == b.id).collect()
 }
 
 /// Assigns the roles for allowing full syncs again. The first argument has the primaries with a hold. The second argument has the

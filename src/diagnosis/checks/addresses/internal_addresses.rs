@@ -30,12 +30,12 @@ impl InternalAddresses {
 
         let mut nodes =
             members.iter().filter_map(|node| Some((node.announced_address.as_ref()?, node))).collect_vec();
-        nodes.sort_by_cached_key(|(inside, _)| (inside.host.parse::<IpAddr>().ok(), *inside));
+        nodes.order_by_key(|(inside, _)| (inside.host.parse::<IpAddr>().ok(), *inside));
 
         // No reply contains the published ports, so they are guessed. Most often they are the nodes' own ports plus one common
         // offset, or else they are consecutive.
         let mut numbers = nodes.iter().map(|(inside, _)| usize::from(inside.port)).collect_vec();
-        if numbers.iter().sorted().dedup().count() < nodes.len() {
+        if numbers.iter().ordered().dedup().count() < nodes.len() {
             numbers = (0..nodes.len()).collect();
         }
         let own_number = numbers[nodes.iter().position(|(_, node)| node.id == reached.id)?];

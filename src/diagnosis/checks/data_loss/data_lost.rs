@@ -67,7 +67,7 @@ fn list_losses(context: &Context<'_>, may_be_cache: bool) -> Vec<Finding> {
     let owners = losses.filter_map(|(id, loss)| Some((context.view.member(*id)?, loss)));
     // The most urgent loss comes first. A copy in the memory of a node can vanish at any moment, and a copy on a silent node when
     // that node returns. Backups can wait.
-    let owners = owners.sorted_by_cached_key(|(owner, loss)| {
+    let owners = owners.ordered_by_key(|(owner, loss)| {
         let copies = find_copies(context, owner, loss);
         (
             copies.is_empty(),
@@ -286,7 +286,7 @@ fn build_move_finding(context: &Context<'_>, loss: &MovedLoss) -> Finding {
     let (mut copies, emptied): (Vec<&Member>, Vec<&Member>) =
         old_nodes.partition(|node| may_have_moved_keys(context, node, loss));
     // The summary names the first copy. Keys in memory are newer than the files of a silent node, and can vanish sooner.
-    copies.sort_by_key(|node| node.keys().is_none());
+    copies.order_by_key(|node| node.keys().is_none());
 
     let advice = match copies.first() {
         None => format!("No node has them any more, only a backup or the last RDB file of {old_label}"),
@@ -359,7 +359,7 @@ fn find_copies<'a>(context: &Context<'a>, owner: &Member, loss: &DataLoss) -> Ve
     }
 
     // Of the nodes that do not reply, one that may still run comes first, and then the one that left last.
-    copies.sort_by_key(|node| {
+    copies.order_by_key(|node| {
         (context.view.is_stopped(node), seconds_since_last_reply(context, node.id).map(|age| age as u64))
     });
     rank_replicas(context.view, copies)

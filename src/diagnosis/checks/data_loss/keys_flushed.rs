@@ -75,7 +75,7 @@ fn find_shards<'a>(context: &Context<'a>) -> Vec<FlushedShard<'a>> {
         }
     }
 
-    shards.sort_by_key(|shard| &shard.owner.label);
+    shards.order_by_key(|shard| &shard.owner.label);
     shards
 }
 
@@ -92,7 +92,7 @@ fn build_finding(context: &Context<'_>, shards: &[FlushedShard<'_>]) -> Option<F
     let keys = shards.iter().map(|shard| shard.flush.keys).fold(0, u64::saturating_add);
     let headline = format!(
         "Keys flushed: {} removed {} from {emptied}.",
-        shards.iter().map(|shard| shard.flush.command.describe()).sorted().dedup().join(" and "),
+        shards.iter().map(|shard| shard.flush.command.describe()).ordered().dedup().join(" and "),
         format_count(keys, "key"),
     );
     let details = describe_place(place, &holders, keys);

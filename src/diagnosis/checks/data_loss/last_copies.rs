@@ -82,7 +82,7 @@ pub(in crate::checks) fn with_unsaved_nodes(context: &Context<'_>, finding: Find
 
     // The members are in one list that is sorted by label, so their addresses in memory have the same order.
     let position = |node: &&Member| std::ptr::from_ref(*node);
-    nodes.sort_by_key(position);
+    nodes.order_by_key(position);
     nodes.dedup_by_key(|node| node.id);
 
     let direct = nodes.iter().flat_map(|node| view.followers(node.id));
@@ -90,7 +90,7 @@ pub(in crate::checks) fn with_unsaved_nodes(context: &Context<'_>, finding: Find
     let may_return =
         |node: &Member| is_started_as_replica(context, node) || find_last_claim(context, node.id).is_some();
     nodes.extend(replicas.filter(|node| node.is_up() || may_return(node)).collect_vec());
-    nodes.sort_by_key(position);
+    nodes.order_by_key(position);
     nodes.dedup_by_key(|node| node.id);
 
     let mut holders: BTreeMap<&'static str, Vec<&Member>> = BTreeMap::new();
@@ -107,7 +107,7 @@ pub(in crate::checks) fn with_unsaved_nodes(context: &Context<'_>, finding: Find
             roles.extend(more);
             stakes.push(figures);
         }
-        for role in roles.into_iter().sorted().dedup() {
+        for role in roles.into_iter().ordered().dedup() {
             holders.entry(role).or_default().push(node);
         }
     }

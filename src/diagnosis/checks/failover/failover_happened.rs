@@ -68,7 +68,7 @@ fn join_failovers(context: &Context<'_>, findings: &mut [Finding]) {
         }
     }
 
-    failovers.sort_by_key(|it| (it.finding.situation, it.at));
+    failovers.order_by_key(|it| (it.finding.situation, it.at));
     let max_gap = context.node_timeout().max(context.interval.as_secs_f64() * 1.5);
     let batches = failovers.chunk_by_mut(|one, next| {
         one.finding.situation == next.finding.situation && next.at.seconds_since(one.at) <= max_gap

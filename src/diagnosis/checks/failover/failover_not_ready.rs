@@ -55,7 +55,7 @@ fn evaluate_primary(context: &Context<'_>, primary: &Member) -> CheckState {
     }
 
     // A weak replica is the one that would be promoted, so it comes first.
-    reasons.sort_by_key(|(_, reason)| reason.situation != REPLICA_IS_WEAK);
+    reasons.order_by_key(|(_, reason)| reason.situation != REPLICA_IS_WEAK);
     let Some((first, reason)) = reasons.first() else { return Clear };
     let situation = reason.situation;
     let slots = format_count(primary.slots.len(), "slot");

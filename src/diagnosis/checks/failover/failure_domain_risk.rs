@@ -174,6 +174,6 @@ fn find_place<'a>(member: &'a Member, kind: &str) -> Option<&'a str> {
 fn list_full_places<'a>(view: &'a ClusterView, kind: &str) -> Vec<Option<&'a str>> {
     // The limit is at least 1, because a host or zone with a single voting primary is never reported as a risk to the quorum.
     let allowed = Votes::from_all(view).count_spare().max(1);
-    let counts = view.voting_members().map(|voter| find_place(voter, kind)).sorted().dedup_with_count();
+    let counts = view.voting_members().map(|voter| find_place(voter, kind)).ordered().dedup_with_count();
     counts.filter(|(voters, _)| *voters >= allowed).map(|(_, place)| place).collect()
 }

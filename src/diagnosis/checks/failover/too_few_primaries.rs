@@ -21,7 +21,7 @@ pub static CHECK: Check = check! {
 fn evaluate(context: &Context<'_>) -> CheckState {
     let view = context.view;
     let mut voters: Vec<_> = view.voting_primaries().map(|row| context.label(row.id)).collect();
-    voters.sort();
+    voters.order();
     let Some(finding) = find_too_few_voters(voters.len(), context.limits) else { return Clear };
     let has_spare = view.primaries().any(|member| member.is_up() && member.slots.is_empty());
     let owners = view.members.iter().filter(|member| !has_spare && view.is_voting_primary(member.id));

@@ -288,7 +288,7 @@ impl<'a> Context<'a> {
     /// The nodes of the same shard that reply, replicas first.
     pub(in crate::checks) fn nodes_of_shard(&self, member: &Member) -> Vec<Node<'a>> {
         let nodes = self.replying_nodes().filter(|node| node.member.shard == member.shard);
-        nodes.sorted_by_key(|node| node.member.is_primary()).collect()
+        nodes.ordered_by_key(|node| node.member.is_primary()).collect()
     }
 
     /// Returns the bytes by which a node may grow before its host reaches `memory_used_ratio`. The nodes on one machine share the free

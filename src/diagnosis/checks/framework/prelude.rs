@@ -29,6 +29,7 @@ pub(in crate::checks) use rce_cluster::model::plural::{choose_form, format_count
 pub(in crate::checks) use rce_cluster::model::replying_node::Node;
 pub(in crate::checks) use rce_cluster::model::shell_quote::quote_for_shell;
 pub(in crate::checks) use rce_cluster::model::slots::SlotSet;
+pub(in crate::checks) use rce_cluster::model::sorting::{Order, Ordered};
 
 pub(in crate::checks) const fn seconds(n: u64) -> Duration {
     Duration::from_secs(n)

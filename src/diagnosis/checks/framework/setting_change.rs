@@ -164,7 +164,7 @@ pub(in crate::checks) fn with_harmless_changes(
         harmful.push(change);
     }
 
-    let settings = harmful.iter().map(|change| change.setting.to_owned()).sorted().dedup().collect();
+    let settings = harmful.iter().map(|change| change.setting.to_owned()).ordered().dedup().collect();
     with_changes(finding, &harmless)
         .with_nodes("HARMED", list_nodes(&harmful))
         .with_words("HARMFUL", settings)
@@ -172,7 +172,7 @@ pub(in crate::checks) fn with_harmless_changes(
 
 fn list_nodes<'a>(changes: &[&SettingChange<'a>]) -> Vec<&'a Member> {
     let mut nodes: Vec<&Member> = changes.iter().map(|change| change.node).collect();
-    nodes.sort_by_key(|node| &node.label);
+    nodes.order_by_key(|node| &node.label);
     nodes.dedup_by_key(|node| node.id);
     nodes
 }

@@ -63,7 +63,7 @@ pub(in crate::checks) fn with_slow_clients(
         group_by(recent, |entry| (&entry.name, &entry.client_name, strip_port(&entry.client_address)));
 
     let total = |entries: &[&SlowCommand]| entries.iter().map(|entry| entry.seconds).sum::<f64>();
-    let longest = by_client.values().sorted_by(|one, other| total(other).total_cmp(&total(one)));
+    let longest = by_client.values().ordered_by(|one, other| total(other).total_cmp(&total(one)));
     let lines = longest.take(MAX_LISTED).map(|entries| describe_entries(entries)).collect_vec();
     finding.with_optional_evidence(
         SlowCommand::EVIDENCE,

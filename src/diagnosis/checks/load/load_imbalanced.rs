@@ -133,7 +133,7 @@ fn describe_hot_key(key: &HotKey) -> (String, EvidenceValue) {
 }
 
 fn build_finding(context: &Context<'_>, node: Node<'_>, found: &[HighLoad<'_>]) -> Finding {
-    let mut by_excess = found.iter().sorted_by(|one, other| other.above.total_cmp(&one.above));
+    let mut by_excess = found.iter().ordered_by(|one, other| other.above.total_cmp(&one.above));
     let highest = by_excess.next().unwrap_or(&found[0]);
     let headline = format!("Unbalanced load on {node}: {}.", describe_load(highest));
 

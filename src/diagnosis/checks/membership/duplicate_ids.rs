@@ -31,7 +31,7 @@ fn describe(server: &NodeSnapshot) -> EvidenceValue {
 
 fn build_finding(context: &Context<'_>, member: &Member, mut servers: [&NodeSnapshot; 2]) -> Finding {
     // The copy is probably the server with fewer keys, or else the server that was started last.
-    servers.sort_by_key(|server| std::cmp::Reverse((keys(server), uptime(server))));
+    servers.order_by_key(|server| std::cmp::Reverse((keys(server), uptime(server))));
     let [original, copy] = servers;
     let [first, second] =
         servers.map(|server| format!("{} ({})", server.target, format_count(keys(server), "key")));

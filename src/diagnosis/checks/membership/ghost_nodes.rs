@@ -76,7 +76,7 @@ fn build_ghost_finding(context: &Context<'_>, member: &Member, why: &'static str
     let id = member.id;
     let tables = context.view.list_rows(id).filter(|(_, row)| row.is_some());
     let peers =
-        tables.flat_map(|(table, _)| &table.reported_by).sorted().map(|index| &context.view.members[*index]);
+        tables.flat_map(|(table, _)| &table.reported_by).ordered().map(|index| &context.view.members[*index]);
     let viewers = peers.filter(|peer| peer.is_up() && peer.id != id).collect_vec();
 
     // If a live node has the same address as the ghost, the label belongs to that node, and the ghost is named by its id.
@@ -150,7 +150,7 @@ fn find_open_handshakes(view: &ClusterView, member: &Member) -> Option<Finding> 
     let rows = member.cluster_nodes()?.table.rows.iter();
     let rows = rows.filter(|row| row.handshake && !has_live_address(view, row));
     let addresses = rows.map(|row| row.address.as_ref().map_or(row.id.to_string(), ToString::to_string));
-    let addresses = addresses.sorted().collect_vec();
+    let addresses = addresses.ordered().collect_vec();
     if addresses.is_empty() {
         return None;
     }

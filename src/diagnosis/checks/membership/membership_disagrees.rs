@@ -50,7 +50,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     sets.remove(&reference);
 
     let mut findings = Vec::new();
-    for (known, viewers) in sets.iter().sorted_by_key(|(_, viewers)| *viewers) {
+    for (known, viewers) in sets.iter().ordered_by_key(|(_, viewers)| *viewers) {
         findings.push(build_finding(context, &reference, known, viewers));
     }
 

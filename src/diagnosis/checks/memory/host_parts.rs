@@ -68,7 +68,7 @@ pub(super) fn find_host_parts<'a>(
             parts.push(HostPart { kind, bytes, node: *largest });
         }
     }
-    parts.sort_by_key(|part| std::cmp::Reverse(part.bytes));
+    parts.order_by_key(|part| std::cmp::Reverse(part.bytes));
     parts
 }
 

@@ -63,7 +63,7 @@ pub(super) fn find_large_buffers<'a>(nodes: &[Node<'a>], limit: MemoryLimit) -> 
         }
     }
 
-    buffers.sort_by_key(|buffer| std::cmp::Reverse(buffer.bytes));
+    buffers.order_by_key(|buffer| std::cmp::Reverse(buffer.bytes));
     let sum: f64 = buffers.iter().map(|buffer| buffer.bytes as f64).sum();
     let is_reason = sum > size * LARGE_SHARE * 2.0
         || buffers.first().is_some_and(|largest| largest.bytes as f64 > size * LARGE_SHARE);

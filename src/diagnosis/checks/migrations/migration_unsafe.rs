@@ -64,7 +64,7 @@ fn evaluate_target(context: &Context<'_>, target: Option<NodeId>, open: &[&OpenM
         return Clear;
     }
 
-    let sources = open.iter().filter_map(|open| Some(context.label(open.source?))).sorted().dedup();
+    let sources = open.iter().filter_map(|open| Some(context.label(open.source?))).ordered().dedup();
     let known_slots = SlotSet::union_of(open.iter().map(|open| &open.slots)).non_empty();
     let basis = if matches!(memory, MigrationMemory::OfNode { .. }) { "maxmemory" } else { "host" };
     let incoming_text = incoming.map_or("an unknown amount".to_owned(), format_bytes);

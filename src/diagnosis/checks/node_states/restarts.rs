@@ -74,7 +74,7 @@ impl<'a> Restarts<'a> {
 
     pub(in crate::checks) fn describe_without_cause(&self) -> String {
         let labels = BTreeMap::from_iter(self.all.iter().map(|restart| (restart.node, &restart.label)));
-        let nodes = labels.into_values().sorted().collect_vec();
+        let nodes = labels.into_values().ordered().collect_vec();
         let times = match self.all.len() {
             1 => String::new(),
             count if nodes.len() == 1 => format!(" {count} times"),
@@ -109,7 +109,7 @@ impl<'a> Restarts<'a> {
 
     /// Gives a finding the situation for the probable cause of the restarts, and the restarted nodes for its steps.
     pub(in crate::checks) fn add_steps(&self, context: &Context<'_>, finding: Finding) -> Finding {
-        let ids = self.all.iter().map(|restart| restart.node).sorted().dedup();
+        let ids = self.all.iter().map(|restart| restart.node).ordered().dedup();
         let nodes = ids.filter_map(|id| context.view.member(id)).collect_vec();
         let is_unlimited = self.typical.last_seen.maxmemory == Some(0);
         let unlimited = if is_unlimited { nodes.as_slice() } else { &[] };

@@ -55,7 +55,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     let known = errors.len() + replaced.clone().count();
     let renamed = replaced.filter(|member| is_replaced_by_single_node(context.view, member)).collect_vec();
     let finding = Finding::default()
-        .with_list("error_kinds", errors.iter().map(|(_, error, _)| error.kind()).sorted().dedup())
+        .with_list("error_kinds", errors.iter().map(|(_, error, _)| error.kind()).ordered().dedup())
         .with_map("errors", errors.iter().map(|(node, error, _)| (node, error.to_string())))
         .with_map("new_ids", renamed.iter().filter_map(|node| Some((node, node.replaced_by?.to_string()))));
 

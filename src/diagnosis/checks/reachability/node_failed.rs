@@ -178,7 +178,7 @@ fn list_forgotten_nodes<'a>(context: &Context<'a>) -> Vec<&'a Member> {
             nodes.push(node);
         }
     }
-    nodes.sort_by_key(|node| &node.label);
+    nodes.order_by_key(|node| &node.label);
     nodes
 }
 

@@ -83,7 +83,7 @@ fn describe_state(view: &ClusterView, voter: &Member) -> String {
 
 fn build_finding(context: &Context<'_>, reachable: &Votes, voters: usize) -> Finding {
     let quorum = reachable.count_needed();
-    let all = context.view.voting_members().sorted_by_key(|voter| &voter.label);
+    let all = context.view.voting_members().ordered_by_key(|voter| &voter.label);
     let (present, missing): (Vec<_>, Vec<_>) = all.partition(|voter| reachable.contains(voter.id));
 
     let primaries = format_count_with(voters, "voting primary", "voting primaries");
@@ -121,7 +121,7 @@ fn build_finding(context: &Context<'_>, reachable: &Votes, voters: usize) -> Fin
         .with_list("present", present)
         .with_map("missing", missing.iter().map(|voter| (voter, describe_state(context.view, voter))))
         .with_list("missing_that_reply", &cut_off)
-        .with_nodes(role::CUTOFF, isolated.sorted_by_key(|voter| &voter.label))
+        .with_nodes(role::CUTOFF, isolated.ordered_by_key(|voter| &voter.label))
         .with_nodes(role::WRONG, wrong)
         .with_words("LISTENING_PORT", ports);
     add_recovery(context, finding, &down)

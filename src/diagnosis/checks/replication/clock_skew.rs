@@ -65,7 +65,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     let mut middles = clocks.iter().map(|clock| f64::midpoint(clock.low, clock.high)).collect_vec();
     let offsets = middles.iter().map(|middle| format!("{middle:+.3} s")).collect_vec();
     // The clock that is farther from those of most nodes counts as wrong. With only two nodes, the clock that is ahead does.
-    middles.sort_by(f64::total_cmp);
+    middles.order_by(f64::total_cmp);
     let usual = middles[(middles.len() - 1) / 2];
     // A clock that was set back and is behind that of the exporter is wrong, even if most clocks are like it.
     let is_set_back = behind.high < -MIN_COMMON_OFFSET && behind.node.member.has_clock_set_back();

@@ -126,7 +126,7 @@ pub(super) fn list_failing_commands(rates: &RequestRates) -> Vec<&CommandRates> 
         command.failed * if command.name.is_script() { 1.0 + TOLERANCE } else { 1.0 }
     };
     let failing = rates.commands.iter().filter(|command| command.failed > 0.0);
-    failing.sorted_by(|a, b| weigh(b).total_cmp(&weigh(a))).collect()
+    failing.ordered_by(|a, b| weigh(b).total_cmp(&weigh(a))).collect()
 }
 
 pub(super) fn find_main_command<'a>(rates: &'a RequestRates, failure: &Failure) -> Option<&'a CommandRates> {

@@ -97,7 +97,7 @@ fn add_slots(all: &mut ClientFailures, owners: &[ServingNode<'_>], unassigned: &
     let mut counted = unassigned.clone();
     for owner in owners
         .iter()
-        .sorted_by_key(|it| (it.service != NodeService::Running, it.service != NodeService::Silent))
+        .ordered_by_key(|it| (it.service != NodeService::Running, it.service != NodeService::Silent))
     {
         let slots = owner.member.slots.difference(&counted).len();
         counted.insert_all(&owner.member.slots);

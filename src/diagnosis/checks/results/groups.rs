@@ -46,7 +46,7 @@ pub fn group_findings(context: &Context<'_>, results: &mut [CheckResult], impact
         if let Some(join) = result.check.causes.join_findings {
             join(context, findings);
         }
-        findings.sort_by_key(|finding| !finding.carries_group);
+        findings.order_by_key(|finding| !finding.carries_group);
     }
 }
 
@@ -86,7 +86,7 @@ fn join_group<'a>(
     }
 
     // The first finding will carry the group. Findings about fluctuating values come last, because they may be held back later.
-    parts.sort_by_key(|(severity, check, it)| {
+    parts.order_by_key(|(severity, check, it)| {
         (it.fluctuation.is_some(), *severity, find_rank(check).unwrap_or(usize::MAX))
     });
 

@@ -215,7 +215,7 @@ fn build_finding(
     let headline = format!("{} {noun} between nodes: {names}.", differences.len());
     let details = format!("Found: {}.", differences.join("; "));
 
-    let labels = changes.iter().map(|change| &change.node.label).sorted().dedup();
+    let labels = changes.iter().map(|change| &change.node.label).ordered().dedup();
     with_harmless_changes(
         context,
         Finding::new(Subject::nodes(labels), headline).with_details(details).with_map("settings", evidence),

@@ -89,6 +89,6 @@ fn start_finding(nodes: &[&Member], noun: &str, count: usize, differences: &[Str
 /// These nodes, each of them once and in the order of their labels.
 fn list_members<'a>(nodes: impl IntoIterator<Item = Node<'a>>) -> Vec<&'a Member> {
     let members =
-        nodes.into_iter().map(|node| node.member).sorted_by_key(|member| (&member.label, member.id));
+        nodes.into_iter().map(|node| node.member).ordered_by_key(|member| (&member.label, member.id));
     members.dedup_by(|one, other| one.id == other.id).collect()
 }

@@ -26,7 +26,7 @@ pub(super) fn list_repeated_handovers(context: &Context<'_>) -> Vec<Finding> {
     }
 
     // A shard keeps only one finding, because in the middle of a handover both of its nodes can own the slots.
-    findings.sort_by(|one, other| one.subject.shard.cmp(&other.subject.shard));
+    findings.order_by(|one, other| one.subject.shard.cmp(&other.subject.shard));
     findings.dedup_by(|one, other| one.subject == other.subject);
     findings
 }

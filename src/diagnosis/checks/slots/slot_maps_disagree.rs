@@ -60,7 +60,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 
     let before = previous_differences(context);
     let mut findings = Vec::new();
-    for viewers in maps.values().sorted_by_key(|viewers| viewers.keys().next()) {
+    for viewers in maps.values().ordered_by_key(|viewers| viewers.keys().next()) {
         let Some(table) = viewers.values().next() else { continue };
         let mut slots = differing_slots(reference, table);
         let mut deviating = viewers.keys().map(|index| &view.members[*index]).collect_vec();
@@ -173,7 +173,7 @@ fn owners_of(context: &Context<'_>, table: &NodeTable, slots: &SlotSet) -> Vec<(
             owners.push((format!("{} (epoch {})", context.label(row.id), row.config_epoch), part.into()));
         }
     }
-    owners.sort_by(|a, b| a.0.cmp(&b.0));
+    owners.order_by(|a, b| a.0.cmp(&b.0));
 
     let nobody = slots.difference(&owned);
     if !nobody.is_empty() {

@@ -88,7 +88,7 @@ pub(super) fn find_repeated_gaps(context: &Context<'_>, limit: usize, window: Du
         repeated[0] = repeated[0].union(&gap.slots);
     }
 
-    let owners = context.view.voting_members().sorted_by_key(|owner| &owner.label);
+    let owners = context.view.voting_members().ordered_by_key(|owner| &owner.label);
     CheckState::from_findings(
         owners.filter_map(|owner| build_finding(context, owner, &repeated[limit - 1], &gaps)),
     )
@@ -131,7 +131,7 @@ fn build_finding(
         .with_evidence("slots", slots)
         .with_evidence("gaps", Count(gaps.len() as u64))
         .with_evidence("unserved", Seconds(total))
-        .with_list("owners", gaps.iter().filter_map(|gap| gap.owner.as_ref()).sorted().dedup())
+        .with_list("owners", gaps.iter().filter_map(|gap| gap.owner.as_ref()).ordered().dedup())
         .with_evidence("last_at", context.time(last.began_at));
     finding.first_event_at = gaps.iter().map(|gap| gap.began_at).min();
     finding.over_since =

@@ -174,7 +174,7 @@ fn build_findings(context: &Context<'_>, reason: &'static str, mut slots: SlotSe
 /// the first one. A node that loads serves without help, and one that replies only needs its network back. The start of its rival could
 /// cause a split brain.
 fn rank_owners(view: &ClusterView) -> Vec<&Member> {
-    view.owners().sorted_by_key(|owner| (!owner.is_loading(), !owner.is_up())).collect()
+    view.owners().ordered_by_key(|owner| (!owner.is_loading(), !owner.is_up())).collect()
 }
 
 /// A finding about uncovered slots, with the parts that all reasons have in common.

@@ -1,5 +1,6 @@
 //! Groups items for a report without changing their order.
 
+use rce_cluster::model::sorting::Order;
 use std::collections::BTreeMap;
 
 /// Groups values with equal keys, in the order in which each key first occurs.
@@ -11,6 +12,6 @@ pub(in crate::status) fn group_by_key<K: Ord, V>(
         groups.entry(key).or_insert((position, Vec::new())).1.push(value);
     }
     let mut groups = Vec::from_iter(groups);
-    groups.sort_by_key(|(_, (first, _))| *first);
+    groups.order_by_key(|(_, (first, _))| *first);
     groups.into_iter().map(|(key, (_, values))| (key, values)).collect()
 }

@@ -2,6 +2,7 @@
 
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::formats::{format_bytes, format_with_commas};
+use rce_cluster::model::sorting::Order;
 use rce_trackers::memory::{KeyPrefixes, PrefixUsage};
 
 /// Lists up to `limit` prefixes and the two last rows. Each row has a prefix, its keys, their memory, and their memory without a TTL.
@@ -15,7 +16,7 @@ pub(super) fn list_prefix_rows(keys: &KeyPrefixes, view: &ClusterView, limit: us
     }
 
     let mut prefixes = Vec::from_iter(keys.prefixes.iter().filter(|usage| usage.keys > 0.0));
-    prefixes.sort_by(|one, other| other.bytes.total_cmp(&one.bytes));
+    prefixes.order_by(|one, other| other.bytes.total_cmp(&one.bytes));
     let (largest, rest) = prefixes.split_at(limit.min(prefixes.len()));
 
     let mut rows = Vec::from_iter(largest.iter().map(|usage| format_usage(usage)));

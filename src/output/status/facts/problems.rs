@@ -11,6 +11,7 @@ use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::finding::{Finding, Severity};
 use rce_cluster::model::formats::join_first;
+use rce_cluster::model::sorting::Order;
 use rce_diagnosis::advice::Reader;
 use rce_diagnosis::problems::{FindingId, OpenFinding};
 
@@ -84,7 +85,7 @@ pub(in crate::status) fn group_findings<'a>(
     mut findings: Vec<ReportedFinding<'a>>,
     view: &ClusterView,
 ) -> Vec<Vec<ReportedFinding<'a>>> {
-    findings.sort_by_key(|reported| (reported.open.result.severity, reported.cause.is_some()));
+    findings.order_by_key(|reported| (reported.open.result.severity, reported.cause.is_some()));
 
     let keyed = findings.into_iter().enumerate().map(|(index, reported)| {
         let OpenFinding { result: check_result, finding, .. } = reported.open;

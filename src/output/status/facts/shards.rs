@@ -6,6 +6,7 @@ use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::finding::Severity;
 use rce_cluster::model::slots::{SLOT_COUNT, SlotSet};
+use rce_cluster::model::sorting::Order;
 
 /// Number of shard colours, used in rotation: CSS classes `s0`, `s1`, …
 const SHARD_COLOURS: usize = 8;
@@ -41,10 +42,10 @@ pub(in crate::status) fn group_by_shard(view: &ClusterView) -> Vec<Shard> {
     let mut shards: Vec<Shard> = by_name.into_values().collect();
     for (position, shard) in shards.iter_mut().enumerate() {
         shard.colour = position % SHARD_COLOURS;
-        shard.members.sort_by_key(|index| !view.members[*index].is_primary());
+        shard.members.order_by_key(|index| !view.members[*index].is_primary());
     }
 
-    shards.sort_by_cached_key(|shard| (shard.slots.iter().next().unwrap_or(SLOT_COUNT), shard.name.clone()));
+    shards.order_by_key(|shard| (shard.slots.iter().next().unwrap_or(SLOT_COUNT), shard.name.clone()));
     shards
 }
 

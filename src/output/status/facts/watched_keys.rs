@@ -5,6 +5,7 @@ use std::cmp::Reverse;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::formats::{format_seconds, format_with_commas};
 use rce_cluster::model::plural::{choose_form, format_count};
+use rce_cluster::model::sorting::Order;
 use rce_cluster::model::time::MonotonicTime;
 use rce_cluster::model::watched_keys::{ConsumerGroup, KeyContents, StreamGroups, WatchedKey};
 
@@ -53,10 +54,10 @@ pub(crate) struct KeyRow<'a> {
 pub(crate) fn list_key_rows(view: &ClusterView, limit: usize) -> Vec<KeyRow<'_>> {
     let mut rows = Vec::from_iter(view.watched_keys.iter().map(|key| build_row(key, view.polled_at)));
     if rows.len() > limit {
-        rows.sort_by_key(|row| Reverse((row.key.overdue.map_or(0, |jobs| jobs.all), row.key.length())));
+        rows.order_by_key(|row| Reverse((row.key.overdue.map_or(0, |jobs| jobs.all), row.key.length())));
     }
 
-    rows.sort_by_key(|row| row.state);
+    rows.order_by_key(|row| row.state);
     rows
 }
 
@@ -137,7 +138,7 @@ fn describe_jobs(schedule: &WatchedKey) -> KeyFact {
 /// all groups.
 fn describe_groups(groups: &[ConsumerGroup], count: usize, now: MonotonicTime) -> Vec<KeyFact> {
     let mut sorted = Vec::from_iter(groups);
-    sorted.sort_by_key(|group| {
+    sorted.order_by_key(|group| {
         (judge_group(group, now), Reverse((group.lag, group.pending)), group.last_delivered)
     });
 

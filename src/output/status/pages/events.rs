@@ -19,6 +19,7 @@ use rce_cluster::model::event_log::{
 use rce_cluster::model::finding::{Severity, Subject};
 use rce_cluster::model::formats::{format_exact_duration, format_seconds, join_first};
 use rce_cluster::model::plural::format_count;
+use rce_cluster::model::sorting::Order;
 use rce_cluster::model::time::{MonotonicTime, Now};
 use rce_diagnosis::checks::find_check;
 use rce_trackers::migrations::Reshard;
@@ -141,7 +142,7 @@ fn list_changes(result: &PollResult) -> Vec<Line<'_>> {
     let first_poll = result.watched.since.filter(|since| lines.iter().all(|line| line.at >= *since));
     lines.extend(first_poll.map(|at| Line { at, kind: "start", content: Content::Start }));
 
-    lines.sort_by_key(|line| Reverse(line.at));
+    lines.order_by_key(|line| Reverse(line.at));
     lines
 }
 
@@ -156,9 +157,9 @@ fn keep_newest_of_each_kind(lines: &mut Vec<Line<'_>>) {
         *newer_of_kind += 1;
     }
 
-    ranked.sort_by_key(|(newer_of_kind, _)| *newer_of_kind);
+    ranked.order_by_key(|(newer_of_kind, _)| *newer_of_kind);
     lines.extend(ranked.into_iter().take(MAX_CHANGES).map(|(_, line)| line));
-    lines.sort_by_key(|line| Reverse(line.at));
+    lines.order_by_key(|line| Reverse(line.at));
 }
 
 fn render_lines(lines: &[Line<'_>], result: &PollResult, length: Length, now: Now) -> Markup {

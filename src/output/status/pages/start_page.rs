@@ -18,6 +18,7 @@ use crate::status::facts::verdict::{Verdict, worst_verdict};
 use rce_analysis::poll_result::PollResult;
 use rce_analysis::signals::{Signal, Signals};
 use rce_cluster::model::plural::{choose_form, format_count};
+use rce_cluster::model::sorting::Order;
 
 /// Seconds between two refreshes until a cluster has a result with its own interval.
 const DEFAULT_REFRESH_SECONDS: f64 = 5.0;
@@ -40,7 +41,7 @@ pub fn render_start_page(clusters: &[ClusterStatus<'_>], filter: &ClusterFilter,
     let selected = clusters.iter().filter(|status| filter.matches(status.labels));
     let mut rows: Vec<_> = selected.map(|status| (status.verdict(), status)).collect();
     // A stable sort: clusters that are equally urgent keep the order of the configuration.
-    rows.sort_by_cached_key(|(verdict, status)| {
+    rows.order_by_key(|(verdict, status)| {
         Reverse((Urgency::new(*verdict, status.recent_result()), status.is_stale()))
     });
 

@@ -25,6 +25,7 @@ use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::finding::Severity;
 use rce_cluster::model::formats::{format_seconds, join_first};
 use rce_cluster::model::plural::format_count;
+use rce_cluster::model::sorting::Order;
 use rce_diagnosis::checks::MIGRATION_STALLED;
 pub use screen::BriefOptions;
 use screen::Screen;
@@ -51,7 +52,7 @@ impl BriefOptions {
     /// Returns the report on clusters. The worst cluster comes first, and only its most urgent problem has steps.
     pub fn render<'a>(&self, results: impl Iterator<Item = &'a PollResult>) -> String {
         let mut results = Vec::from_iter(results);
-        results.sort_by_cached_key(|result| Reverse(Urgency::new(compute_verdict(result), Some(result))));
+        results.order_by_key(|result| Reverse(Urgency::new(compute_verdict(result), Some(result))));
         let Some((worst, others)) = results.split_first() else { return String::new() };
 
         let mut screen = Screen::new(self);

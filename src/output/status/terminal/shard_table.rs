@@ -21,6 +21,7 @@ use rce_cluster::model::cluster_nodes::{NodeId, Role};
 use rce_cluster::model::control_characters::replace_control_characters;
 use rce_cluster::model::finding::Severity;
 use rce_cluster::model::formats::{format_response_time, format_seconds, format_short_percent};
+use rce_cluster::model::sorting::Order;
 use rce_trackers::load::STEP_SECONDS;
 
 /// The columns, from left to right.
@@ -165,8 +166,8 @@ fn split_by_room(columns: Vec<Column>, width: usize) -> (Vec<Column>, Vec<Column
         }
     }
 
-    kept.sort_by_key(|column| column.heading);
-    lost.sort_by_key(|column| column.heading);
+    kept.order_by_key(|column| column.heading);
+    lost.order_by_key(|column| column.heading);
     (kept, lost)
 }
 

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use rce_cluster::model::event_log::restart::Restart;
 use rce_cluster::model::gap_reason::GapReason;
 use rce_cluster::model::slots::SlotSet;
+use rce_cluster::model::sorting::Order;
 use rce_cluster::model::time::MonotonicTime;
 
 /// How long a gap is kept.
@@ -120,7 +121,7 @@ impl ServiceRecord {
             }
 
             // Keeps the gaps sorted by their end, because the slow log can show a stall after later gaps were added.
-            Arc::make_mut(&mut self.gaps).sort_by_key(|gap| gap.began_at.plus(gap.duration()));
+            Arc::make_mut(&mut self.gaps).order_by_key(|gap| gap.began_at.plus(gap.duration()));
         }
     }
 

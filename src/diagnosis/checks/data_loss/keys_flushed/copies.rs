@@ -63,7 +63,7 @@ impl<'a> Copies<'a> {
             }
         }
 
-        found.sort_by_key(|(place, member)| (*place, member.id != owner.id, &member.label));
+        found.order_by_key(|(place, member)| (*place, member.id != owner.id, &member.label));
         let place = found.first().map_or(Place::Backup, |(place, _)| *place);
         let holders = found.into_iter().filter(|(other, _)| *other == place).map(|(_, member)| member);
         let max_holders = if place == Place::SilentReplica { usize::MAX } else { 1 };

@@ -63,7 +63,7 @@ pub(in crate::checks) fn choose_recovery<'a>(context: &Context<'a>, primary: &Me
         }
     }
 
-    replicas.sort_by_key(|it| seconds_since_last_reply(context, it.id).map_or(u64::MAX, |age| age as u64));
+    replicas.order_by_key(|it| seconds_since_last_reply(context, it.id).map_or(u64::MAX, |age| age as u64));
     let chosen = replicas.iter().copied().find(|replica| has_the_only_files(context, replica, primary));
     Recovery::BringBack { replicas, chosen }
 }
@@ -90,7 +90,7 @@ pub(in crate::checks) fn list_outdated_replicas<'a>(
     let measure_age = |replica: &Member| measure_least_age(context, replica).unwrap_or(0.0);
     let best_age = running.first().map_or(f64::INFINITY, |best| measure_age(best));
     silent.retain(|replica| may_come_back(context, replica) && measure_age(replica) < best_age);
-    silent.sort_by(|one, other| measure_age(one).total_cmp(&measure_age(other)));
+    silent.order_by(|one, other| measure_age(one).total_cmp(&measure_age(other)));
 
     silent.into_iter().chain(running).collect()
 }

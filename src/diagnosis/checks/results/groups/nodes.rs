@@ -50,7 +50,7 @@ pub(super) fn find_groups<'a>(context: &Context<'a>) -> Vec<AwayNodes<'a>> {
             None => {}
         }
     }
-    timed.sort_by(|(one, _), (other, _)| one.total_cmp(other));
+    timed.order_by(|(one, _), (other, _)| one.total_cmp(other));
 
     // The times of failure are inexact: the last reply can be one poll earlier, and the last pong half a node timeout earlier.
     let max_gap = (1.5 * context.interval.as_secs_f64()).max(context.node_timeout() / 2.0).max(MIN_GAP);

@@ -186,7 +186,7 @@ pub(super) fn assign_roles(
     let owners = finding.nodes_with_role(role::OWNER).iter().filter_map(|id| view.member(*id)).collect_vec();
     let finding = with_rivals(context, finding, &owners);
     let endangered = list_endangered(view, &finding);
-    let checks = apart.map(str::to_owned).sorted().dedup().collect_vec();
+    let checks = apart.map(str::to_owned).ordered().dedup().collect_vec();
     let finding =
         if checks.is_empty() { finding.with_nodes("APART", []) } else { finding.with_words("APART", checks) };
     finding.with_nodes(role::ENDANGERED, endangered)

@@ -91,7 +91,7 @@ fn choose_value(setting: &str, group: &Group<'_>) -> Option<String> {
 fn join_notifications(group: &Group<'_>) -> String {
     let mut joined = String::new();
     for flag in
-        group.keys().sorted_by_key(|flags| std::cmp::Reverse(flags.len())).flat_map(|flags| flags.chars())
+        group.keys().ordered_by_key(|flags| std::cmp::Reverse(flags.len())).flat_map(|flags| flags.chars())
     {
         if !joined.contains(flag) {
             joined.push(flag);

@@ -17,13 +17,13 @@ pub(super) fn compare(sources: &[Node<'_>], nodes: &[Node<'_>]) -> Option<Findin
     let all = nodes.iter().filter_map(|node| Some((*node, read_names(*node)?))).collect_vec();
     // Nodes with the same users share one list, so that there are few lists to search.
     let lists =
-        all.iter().map(|(_, names)| *names).sorted_by_key(|names| Arc::as_ptr(names)).dedup().collect_vec();
+        all.iter().map(|(_, names)| *names).ordered_by_key(|names| Arc::as_ptr(names)).dedup().collect_vec();
     if lists.len() < 2 {
         return None;
     }
 
     let wanted = sources.iter().filter_map(|node| read_names(*node));
-    let wanted = wanted.sorted_by_key(|names| Arc::as_ptr(names)).dedup().flat_map(|names| names.iter());
+    let wanted = wanted.ordered_by_key(|names| Arc::as_ptr(names)).dedup().flat_map(|names| names.iter());
     let differing: BTreeSet<&String> =
         wanted.filter(|name| lists.iter().any(|list| !list.contains(*name))).collect();
 

@@ -61,6 +61,6 @@ fn serves_despite_failure(node: &Member, owner: &Member) -> bool {
 /// on again.
 pub(super) fn turn_off(context: &Context<'_>, finding: Finding) -> Finding {
     let ids = finding.nodes_with_role(role::REFUSING).iter().chain(finding.nodes_with_role(role::RELAXED));
-    let indices = ids.filter_map(|id| context.view.index_of(*id)).sorted().dedup().collect_vec();
+    let indices = ids.filter_map(|id| context.view.index_of(*id)).ordered().dedup().collect_vec();
     finding.with_nodes(role::RELAXED, context.view.members_at(&indices))
 }

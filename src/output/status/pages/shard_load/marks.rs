@@ -15,6 +15,7 @@ use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::event_log::{Event, EventLog, LoggedEvent, NodeChange, TopologyChange};
 use rce_cluster::model::finding::Severity;
+use rce_cluster::model::sorting::{Order, Ordered};
 use rce_cluster::model::time::{MonotonicTime, Now};
 use rce_trackers::load::STEP_SECONDS;
 
@@ -99,7 +100,7 @@ impl<'a> Marks<'a> {
                 (is_repeated, MarkKind::from_event(first, &history.event_log), Reverse(first.happened_at()));
             groups.push((rank, group));
         }
-        groups.sort_by_key(|(rank, _)| *rank);
+        groups.order_by_key(|(rank, _)| *rank);
 
         let mut marks = Vec::new();
         for ((is_repeated, kind, Reverse(at)), group) in groups.into_iter().take(MAX_MARKS) {
@@ -123,7 +124,7 @@ impl<'a> Marks<'a> {
             mark.shards.retain(|name| with_rows.contains(name));
         }
 
-        marks.sort_by_key(|mark| (mark.is_repeated, mark.kind, Reverse(mark.at)));
+        marks.order_by_key(|mark| (mark.is_repeated, mark.kind, Reverse(mark.at)));
         marks.truncate(MAX_MARKS);
         assign_letters(&mut marks, (steps as u64 * STEP_SECONDS) as f64 / MAX_LETTERS);
         Self { marks, start, steps }
@@ -156,7 +157,7 @@ impl<'a> Marks<'a> {
 
     /// Renders the letters above a chart of a shard, each at the first of its marks.
     pub(super) fn render_letters(&self, shard: &str) -> Markup {
-        let marks = self.of_shard(shard).sorted_by_key(|mark| mark.at).dedup_by(|a, b| a.letter == b.letter);
+        let marks = self.of_shard(shard).ordered_by_key(|mark| mark.at).dedup_by(|a, b| a.letter == b.letter);
         html! {
             svg.letters aria-hidden="true" {
                 @for mark in marks {
@@ -173,7 +174,7 @@ impl<'a> Marks<'a> {
                 details #more-marks {
                     summary { "What the letters stand for" }
                     ol.legend {
-                        @for mark in self.marks.iter().sorted_by_key(|mark| mark.at) {
+                        @for mark in self.marks.iter().ordered_by_key(|mark| mark.at) {
                             li { b.letter.(mark.kind.to_class()) { (mark.letter) } span.when { (render_time_ago(mark.at, now)) } (mark.text) }
                         }
                     }
@@ -187,7 +188,7 @@ impl<'a> Marks<'a> {
 fn assign_letters(marks: &mut [Mark<'_>], seconds: f64) {
     let mut letters = 'A'..='Z';
     let mut current = None;
-    for mark in marks.iter_mut().sorted_by_key(|mark| mark.at) {
+    for mark in marks.iter_mut().ordered_by_key(|mark| mark.at) {
         current.take_if(|(_, since)| mark.at.seconds_since(*since) > seconds);
         mark.letter = current.get_or_insert_with(|| (letters.next().unwrap_or('Z'), mark.at)).0;
     }
