@@ -84,6 +84,11 @@ fn measure_memory(node: Node<'_>, size_with_ttl: Option<u64>) -> Option<Usage> {
 /// fill. Or they are all full: then the keys cannot grow, but the resident memory still can.
 fn measure_host_memory(hosts: &Hosts<'_>, node: Node<'_>) -> Option<Usage> {
     let nodes = hosts.nodes_of_machine(node.member);
+    // Most nodes end here, so that not each of them reads the limits of all others.
+    if nodes.first()?.index != node.index && node.maxmemory().is_some() {
+        return None;
+    }
+
     let unlimited = nodes.iter().find(|node| node.maxmemory().is_none());
     if unlimited.or(nodes.first())?.index != node.index {
         return None;

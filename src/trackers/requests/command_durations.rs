@@ -71,10 +71,12 @@ impl NodeDurations {
 
 /// Adds up the buckets of a server that lie within each of ours.
 fn merge_buckets(of_server: &[Bucket]) -> Box<[u64]> {
-    let mut buckets = Vec::new();
+    let find_index = |bucket: &Bucket| EMPTY.find_bucket(bucket.max_micros as f64 / 1e6);
+    let longest = of_server.iter().max_by_key(|bucket| bucket.max_micros);
+
+    let mut buckets = vec![0; longest.map_or(0, |bucket| find_index(bucket) + 1)];
     for bucket in of_server {
-        let index = EMPTY.find_bucket(bucket.max_micros as f64 / 1e6);
-        buckets.resize(buckets.len().max(index + 1), 0);
+        let index = find_index(bucket);
         buckets[index] = bucket.calls.saturating_add(buckets[index]);
     }
     buckets.into()
