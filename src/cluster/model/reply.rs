@@ -1,10 +1,12 @@
 //! A reply in RESP2, the Redis protocol, before its content is parsed.
 
+mod bulk_bytes;
 mod bulk_text;
 mod decoder;
 
 use std::fmt::Display;
 
+pub use bulk_bytes::BulkBytes;
 pub use decoder::{DecodeError, ReplyDecoder};
 
 /// One reply of a server.
@@ -22,7 +24,7 @@ pub enum Reply {
     /// `:1`
     Int(i64),
     /// `$n` bytes
-    Bulk(Vec<u8>),
+    Bulk(BulkBytes),
     /// `*n` replies
     Array(Vec<Reply>),
     /// `$-1`, `*-1`
@@ -128,7 +130,7 @@ mod tests {
             redis::Value::Okay => Reply::Status("OK".to_owned()),
             redis::Value::SimpleString(text) => Reply::Status(text),
             redis::Value::Int(number) => Reply::Int(number),
-            redis::Value::BulkString(bytes) => Reply::Bulk(bytes),
+            redis::Value::BulkString(bytes) => Reply::Bulk(bytes.into()),
             redis::Value::Array(items) => Reply::Array(items.into_iter().map(from_value).collect()),
             redis::Value::ServerError(error) => Reply::Error {
                 code: error.code().to_owned(),

@@ -59,7 +59,7 @@ fn failed_persistence_is_reported() {
         let Reply::Bulk(text) = &*info.reply else { panic!("INFO is text") };
         let text =
             String::from_utf8(text.clone()).unwrap().replace("rdb_last_", "x_").replace("aof_last_", "x_");
-        info.reply = Arc::new(Reply::Bulk(text.into_bytes()));
+        info.reply = Arc::new(Reply::Bulk(text.into()));
     };
 
     let on_one_node = poll_all_with(&setup(), &[healthy()], &cut);
