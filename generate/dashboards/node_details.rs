@@ -42,9 +42,11 @@ pub(super) fn list_load() -> Vec<Panel> {
         graph("Errors by code", RATE)
             .about(
                 "Failed requests and refused logins of applications per second. The errors of the \
-                 exporter, redirects and other errors of normal operation are left out.",
+                 exporter, redirects and other errors of normal operation are left out. A code appears with \
+                 its first errors, which only *all failed requests* and the cluster dashboard show.",
             )
             .series("{{error}}", rate("error", "@node_request_errors_total"))
+            .series("all failed requests", rate(ALL, "@node_requests_failed_total"))
             .runbooks(&["requests_failing"])
             .if_empty("No errors known")
             .width(6),
@@ -70,9 +72,10 @@ pub(super) fn list_load() -> Vec<Panel> {
         graph("All error replies", RATE)
             .about(
                 "Per second, by error, also to the exporter. MOVED and ASK are redirects. CLUSTERDOWN, \
-                 OOM, MISCONF and NOREPLICAS are refused commands.",
+                 OOM, MISCONF and NOREPLICAS are refused commands. The first errors of a code show only in *all*.",
             )
             .series("{{error}}", rate("error", "@node_errors_total"))
+            .series("all", rate(ALL, "@node_error_replies_total"))
             .runbooks(&["redirect_storm", "commands_refused"]),
         graph("New connections", RATE)
             .about("Accepted and rejected connections per second.")
@@ -215,13 +218,13 @@ pub(super) fn list_exporter() -> Vec<Panel> {
     vec![
         timeline("Successful commands", YES_OR_NO)
             .about(
-                "Whether the reply to each command of the exporter could be used. Commands that the \
-                 server does not have are not shown. *No* usually means a missing permission.",
+                "Whether the replies to the commands of the exporter could be used. A command has a row of its \
+                 own while it fails, which usually means a missing permission.",
             )
             .series(
                 "{{probe}}",
                 dip("probe", "@node_probe_up")
-                    + r#" or on () label_replace(vector(2), "probe", "all", "", "")"#,
+                    + r#" or on () label_replace(max(@node_up == 1) or vector(2), "probe", "all", "", "")"#,
             )
             .runbooks(&["view_incomplete"]),
         graph("Clock difference", SECONDS)

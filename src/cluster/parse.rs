@@ -284,7 +284,6 @@ impl Parser<'_> {
         CommandExecution {
             command: reply.command.definition().name,
             succeeded: (!is_unsupported(reply)).then_some(!failed),
-            duration: reply.duration,
         }
     }
 

@@ -33,8 +33,7 @@ const SERVER_ERROR_CODES: [&str; 29] = [
     "WRONGTYPE",
 ];
 
-/// The codes with which a request can fail or be redirected, sorted. The other codes are replies to administrative commands, or are
-/// expected.
+/// The codes with which a request can fail or be redirected. The other codes are replies to administrative commands, or are expected.
 #[rustfmt::skip]
 pub const CODES_OF_REQUESTS: [&str; 20] = [
     "ASK", "BUSY", "CLUSTERDOWN", "CROSSSLOT", "ERR", "LOADING", "MASTERDOWN", "MISCONF", MOVED, NOAUTH, "NOGROUP", NOPERM,
@@ -87,6 +86,5 @@ mod tests {
     #[test]
     fn codes_are_sorted_for_binary_search() {
         assert!(super::SERVER_ERROR_CODES.is_sorted());
-        assert!(super::CODES_OF_REQUESTS.is_sorted());
     }
 }

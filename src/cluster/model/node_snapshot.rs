@@ -175,15 +175,13 @@ pub struct SlotStat {
     pub memory_bytes: Option<u64>,
 }
 
-/// Success and duration of one command on one node.
+/// Whether one command has worked on one node.
 #[derive(Clone, Debug, PartialEq)]
 pub struct CommandExecution {
     /// Name of the command in the command table: value of the label `probe`.
     pub command: &'static str,
     /// Whether the reply could be parsed. `None` if the server does not have the command.
     pub succeeded: Option<bool>,
-    /// Time from sending the pipeline to its last reply.
-    pub duration: Duration,
 }
 
 /// A command that the exporter's ACL user may not run.

@@ -7,6 +7,7 @@ use super::stats::emit_by_error_code;
 use super::{EmitSample, Metric, SampleValue};
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::cluster_view::Member;
+use rce_cluster::model::error_codes::CODES_OF_REQUESTS;
 use rce_cluster::model::gap_reason::GapReason;
 use rce_diagnosis::checks::failover::DOMAINS;
 use rce_trackers::requests::NodeRequests;
@@ -26,12 +27,13 @@ pub(super) static METRICS: &[Metric] = &[
     Metric::counter(
         "node_request_errors_total",
         "Failed requests and refused logins of applications since the exporter started, by error code. The \
-         exporter's own errors and errors of normal operation do not count. Each code that a request can get begins at 0",
+         exporter's own errors and errors of normal operation do not count. A code appears with its first error",
         KnownNodeBy(&["error"], emit_errors),
     ),
     Metric::counter(
         "request_errors_total",
-        "The same errors as in node_request_errors_total for the whole cluster, including the nodes that have left",
+        "The same errors as in node_request_errors_total for the whole cluster, including the nodes that have left. Each \
+         code that a request can get begins at 0",
         ClusterBy(&["error"], emit_errors_of_cluster),
     ),
     Metric::counter(
@@ -115,7 +117,7 @@ fn emit_errors(result: &PollResult, member: &Member, emit: &mut EmitSample<'_>) 
     let Some(requests) = result.history.requests.get(index) else { return };
 
     let totals = requests.error_totals.iter().map(|(code, total)| (*code, *total as u64));
-    emit_by_error_code(totals, emit);
+    emit_by_error_code(totals, &[], emit);
 }
 
 /// Emits the errors of the cluster, unless its servers do not count errors. The counter keeps its values while no node replies.
@@ -126,7 +128,8 @@ fn emit_errors_of_cluster(result: &PollResult, emit: &mut EmitSample<'_>) {
         return;
     }
 
-    emit_by_error_code(result.history.request_errors.iter().map(|(code, total)| (*code, *total)), emit);
+    let totals = result.history.request_errors.iter().map(|(code, total)| (*code, *total));
+    emit_by_error_code(totals, &CODES_OF_REQUESTS, emit);
 }
 
 /// Whether a node has replied with its errors by code. Without them, failed requests are not known.

@@ -37,11 +37,12 @@ pub(super) static METRICS: &[Metric] = &[
     Metric::gauge(
         "check_not_applicable",
         "1 if what the check needs does not exist on these servers, as on some managed services; such a check neither \
-         fires nor counts as unknown",
+         fires nor counts as unknown. Absent for all other checks",
         ClusterBy(&["check"], |result, emit| {
             for check_result in result.problems.check_results() {
-                let not_applicable = matches!(check_result.state, CheckState::NotApplicable(_));
-                emit(&[("check", check_result.check.code)], not_applicable.into());
+                if matches!(check_result.state, CheckState::NotApplicable(_)) {
+                    emit(&[("check", check_result.check.code)], SampleValue::Uint(1));
+                }
             }
         }),
     ),

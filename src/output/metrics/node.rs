@@ -105,21 +105,12 @@ pub(super) static METRICS: &[Metric] = &[
     ),
     Metric::gauge(
         "node_probe_up",
-        "1 if the reply to the command could be used; absent if the server does not have the command",
+        "0 for each command whose reply could not be used; absent if it could be used, and if the server does not have the command",
         NodeBy(&["probe"], |snapshot, emit| {
             for command in &snapshot.executed_commands {
-                if let Some(up) = command.succeeded {
-                    emit(&[("probe", command.command)], up.into());
+                if command.succeeded == Some(false) {
+                    emit(&[("probe", command.command)], SampleValue::Uint(0));
                 }
-            }
-        }),
-    ),
-    Metric::gauge(
-        "node_probe_duration_seconds",
-        "Time until the last reply of the pipeline that contained the command",
-        NodeBy(&["probe"], |snapshot, emit| {
-            for command in snapshot.executed_commands.iter().filter(|command| command.succeeded.is_some()) {
-                emit(&[("probe", command.command)], command.duration.as_secs_f64().into());
             }
         }),
     ),

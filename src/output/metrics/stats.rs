@@ -1,9 +1,11 @@
 //! Metrics of clients, traffic, keys, CPU time, error replies, slow log and latency monitor, from the INFO sections clients,
 //! stats, cpu, errorstats and keyspace, SLOWLOG LEN and LATENCY LATEST.
 
+use std::collections::BTreeMap;
+
 use super::SampleSource::{Node, NodeBy};
 use super::{EmitSample, Metric, SampleValue, from_info, from_info_micro, from_info_milli};
-use rce_cluster::model::error_codes::{CODES_OF_REQUESTS, to_public_code};
+use rce_cluster::model::error_codes::{MOVED, to_public_code};
 use rce_cluster::model::node_snapshot::{Database, NodeSnapshot};
 
 pub(super) static METRICS: &[Metric] = &[
@@ -125,8 +127,8 @@ pub(super) static METRICS: &[Metric] = &[
     ),
     Metric::counter(
         "node_errors_total",
-        "Error replies by error code; codes that the server itself does not use are counted as other (INFO \
-         errorstat_*)",
+        "Error replies by error code; codes that the server itself does not use are counted as other. MOVED and ASK \
+         begin at 0, and the other codes with their first error (INFO errorstat_*)",
         NodeBy(&["error"], emit_errors),
     ),
     Metric::counter("node_cpu_user_seconds_total", "User CPU time of the server", from_info("used_cpu_user")),
@@ -201,24 +203,27 @@ fn emit_errors(snapshot: &NodeSnapshot, emit: &mut EmitSample<'_>) {
             let before = earlier.and_then(|earlier| earlier.get(code)).unwrap_or(0);
             (to_public_code(code), count.saturating_sub(before))
         });
-        emit_by_error_code(counts, emit);
+        emit_by_error_code(counts, &[MOVED, "ASK"], emit);
     }
 }
 
-/// Emits counts by error code. The codes that a request can get are emitted even if their count is 0, because `rate()` would miss the
-/// first errors of a series that appears with them.
+/// Emits the sum of the counts for each error code that has occurred. The codes in `from_zero` are emitted even without an error, because
+/// `rate()` misses the first errors of a series that appears with them.
 pub(super) fn emit_by_error_code(
     counts: impl Iterator<Item = (&'static str, u64)>,
+    from_zero: &[&'static str],
     emit: &mut EmitSample<'_>,
 ) {
-    let mut sums = [0_u64; CODES_OF_REQUESTS.len()];
-    for (code, count) in counts {
-        match CODES_OF_REQUESTS.binary_search(&code) {
-            Ok(index) => sums[index] = sums[index].saturating_add(count),
-            Err(_) => emit(&[("error", code)], count.into()),
-        }
+    let mut sums = BTreeMap::new();
+    for code in from_zero {
+        sums.insert(*code, 0_u64);
     }
-    for (code, sum) in CODES_OF_REQUESTS.iter().zip(sums) {
+    for (code, count) in counts.filter(|(_, count)| *count > 0) {
+        let sum = sums.entry(code).or_default();
+        *sum = sum.saturating_add(count);
+    }
+
+    for (code, sum) in sums {
         emit(&[("error", code)], sum.into());
     }
 }

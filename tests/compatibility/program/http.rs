@@ -127,12 +127,24 @@ fn facts_of_metrics(exposition: &str) -> BTreeSet<String> {
     samples.iter().map(fact).collect()
 }
 
+/// Whether this line of 0.13.0 is a series that was dropped on purpose, because it said nothing and users pay for it.
+fn is_dropped(line: &str) -> bool {
+    let is_of = |name: &str| line.starts_with(&format!("rediscluster_{name}{{"));
+    let without_zeros = ["node_errors_total", "node_request_errors_total", "check_not_applicable"];
+
+    is_of("node_probe_duration_seconds")
+        || (is_of("node_probe_up") && line.ends_with(" 1"))
+        || (without_zeros.into_iter().any(is_of) && line.ends_with(" 0"))
+}
+
 #[test]
 fn released_metrics_keep_type_and_labels() {
     let (exposition, _) = serve_requests(Vec::new());
 
     let file = previous_release().join("metrics.txt");
-    assert_kept(&file, &facts_of_metrics(&read(&file)), &facts_of_metrics(&exposition));
+    let released = read(&file);
+    let kept = Vec::from_iter(released.lines().filter(|line| !is_dropped(line))).join("\n") + "\n";
+    assert_kept(&file, &facts_of_metrics(&kept), &facts_of_metrics(&exposition));
 }
 
 #[test]

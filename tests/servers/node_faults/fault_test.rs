@@ -52,7 +52,7 @@ const MAY_BE_LEFT: [&str; 11] = [
 ];
 
 /// Metrics of a node that replies to every command with an error.
-const REFUSALS: [&str; 2] = ["rediscluster_node_probe_up", "rediscluster_node_probe_duration_seconds"];
+const REFUSALS: [&str; 1] = ["rediscluster_node_probe_up"];
 
 /// Error kinds of nodes that reply to every command with an error.
 const REFUSING: [&str; 2] = ["loading", "busy"];

@@ -47,7 +47,7 @@ fn without_the_right_for_config_a_node_is_up() {
         assert_eq!(reachable(&samples), 6.0);
         assert_eq!(samples.all("rediscluster_node_ask_error", &[]).count(), 0);
         for command_id in ["ping", "info", "cluster_info", "cluster_nodes", "cluster_links", "time"] {
-            assert_eq!(up(&samples, command_id), Some(1.0), "{command_id}");
+            assert_eq!(up(&samples, command_id), None, "{command_id}");
         }
         assert_eq!(missing(&whole, &test.names_of(&samples, "m1")), BY_CONFIG);
     }

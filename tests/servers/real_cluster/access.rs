@@ -49,11 +49,11 @@ fn only_the_settings_are_missing_without_permission_for_config() {
 
     for node in cluster.nodes() {
         let command =
-            |name| samples.value("rediscluster_node_probe_up", &[("redis_node", node), ("probe", name)]);
+            |name| samples.find("rediscluster_node_probe_up", &[("redis_node", node), ("probe", name)]);
         assert_eq!(samples.value("rediscluster_node_up", &[("redis_node", node)]), 1.0);
-        assert_eq!(command("config_get"), 0.0);
-        assert_eq!(command("info"), 1.0);
-        assert_eq!(command("cluster_nodes"), 1.0);
+        assert_eq!(command("config_get"), Some(0.0));
+        assert_eq!(command("info"), None);
+        assert_eq!(command("cluster_nodes"), None);
     }
     assert_eq!(samples.value("rediscluster_slots_covered", &[]), 16384.0);
 }

@@ -162,7 +162,7 @@ fn node_metrics_have_the_identity_of_each_node() {
             ["ping", "info", "cluster_info", "cluster_nodes", "config_get", "cluster_links", "time"]
         {
             let labels = [("redis_node", node.as_str()), ("probe", command)];
-            assert_eq!(samples.value("rediscluster_node_probe_up", &labels), 1.0, "{labels:?}");
+            assert_eq!(samples.find("rediscluster_node_probe_up", &labels), None, "{labels:?}");
         }
     }
 

@@ -275,7 +275,7 @@ fn denied_command_of_the_exporter_is_no_error_of_the_failing_application() {
     let checked = traffic.poll(&[&load[..], &[Rejected("", "NOPERM", 1.0)]].concat(), 1);
 
     let denials =
-        samples(&Arc::new(checked.0)).sum("rediscluster_node_request_errors_total", &[("error", "NOPERM")]);
+        samples(&Arc::new(checked.0)).value("rediscluster_request_errors_total", &[("error", "NOPERM")]);
     assert_eq!(denials, 0.0);
 }
 

@@ -54,7 +54,7 @@ fn errors_are_counted_by_code_without_those_of_normal_operation() {
     let checked = traffic.poll(&usual_and(&errors), 4);
     assert_eq!(count(&checked, "OOM"), Some(40.0));
     assert_eq!(count(&checked, "WRONGPASS"), Some(20.0));
-    assert_eq!(count(&checked, "MOVED"), Some(0.0));
+    assert_eq!(count(&checked, "MOVED"), None);
 
     for code in ["BUSY", "LOADING", "NOPERM"] {
         traffic.poll(&usual_and(&[Rejected("set", code, 1.0), Rejected("set", "OOM", 2.0)]), 1);
@@ -193,7 +193,7 @@ fn share_is_unknown_if_a_busy_primary_is_not_measured() {
 }
 
 #[test]
-fn series_of_an_error_code_exists_before_its_first_error() {
+fn series_of_an_error_code_exists_before_its_first_error_only_for_the_cluster() {
     for (code, label) in [("OOM", "OOM"), ("WRONGTYPE", "WRONGTYPE"), ("NOPERM", "NOPERM"), ("OWN", "other")]
     {
         let mut traffic = Traffic::after(&USUAL, 2);
@@ -201,11 +201,16 @@ fn series_of_an_error_code_exists_before_its_first_error() {
         let polls = [traffic.poll(&USUAL, 1), traffic.poll(&usual_and(&[Rejected("set", code, 100.0)]), 1)];
         let scrapes = polls.map(|checked| samples(&Arc::new(checked.0)));
 
+        let of_cluster =
+            scrapes.each_ref().map(|it| it.value("rediscluster_request_errors_total", &[("error", label)]));
+        assert_eq!(of_cluster[0], 0.0, "{code}");
+        assert_eq!(of_cluster[1], scrapes[1].sum("rediscluster_node_request_errors_total", &[]), "{code}");
+
         for name in ["rediscluster_node_request_errors_total", "rediscluster_node_errors_total"] {
             let values = scrapes
                 .each_ref()
-                .map(|it| it.value(name, &[("redis_node", "10.0.0.1:6379"), ("error", label)]));
-            assert_eq!(values, [0.0, 500.0], "{name} {code}");
+                .map(|it| it.find(name, &[("redis_node", "10.0.0.1:6379"), ("error", label)]));
+            assert_eq!(values, [None, Some(500.0)], "{name} {code}");
         }
     }
 }

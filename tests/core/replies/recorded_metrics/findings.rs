@@ -41,8 +41,8 @@ pub(super) fn assert_consistent(result: &PollResult, samples: &Samples, what: &s
         assert_eq!((firing, unknown), wanted, "{what}: {code}");
 
         let not_applicable = matches!(check_result.state, CheckState::NotApplicable(_));
-        let exported = check_value(samples, "check_not_applicable", code);
-        assert_eq!(exported, f64::from(u8::from(not_applicable)), "{what}: {code}");
+        let exported = samples.find("rediscluster_check_not_applicable", &[("check", code)]);
+        assert_eq!(exported, not_applicable.then_some(1.0), "{what}: {code}");
 
         let has_findings = samples.all("rediscluster_finding", &[("check", code)]).count() > 0;
         assert_eq!(has_findings, firing > 0.0, "{what}: {code}");

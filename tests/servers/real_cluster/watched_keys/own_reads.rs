@@ -106,15 +106,15 @@ fn errors_of_an_earlier_run_are_in_no_counter() {
     let cluster = Cluster::of(1, 0).boot();
     let node = cluster.primary(0);
     let fail = || cluster.cli(node, &["XPENDING", "orders", "gone", "-", "+", "1"]);
-    let count = |samples: &Samples| samples.value("rediscluster_node_errors_total", &[("error", "NOGROUP")]);
+    let count = |samples: &Samples| samples.find("rediscluster_node_errors_total", &[("error", "NOGROUP")]);
 
     fail();
 
     let exporter = start_exact_exporter(node, &["orders"]);
-    assert_eq!(count(&await_polls(&exporter, 2)), 0.0);
+    assert_eq!(count(&await_polls(&exporter, 2)), None);
 
     fail();
-    assert_eq!(count(&await_polls(&exporter, 2)), 1.0);
+    assert_eq!(count(&await_polls(&exporter, 2)), Some(1.0));
 }
 
 #[test]
