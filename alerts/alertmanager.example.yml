@@ -40,8 +40,8 @@ route:
       receiver: within-the-hour
       # In a group with other alerts, Alertmanager would send the end of an alert that it has inhibited or silenced.
       group_by: [redis_cluster, alertname, redis_environment, cluster]
-      # Long enough for the cause to fire, too, so that it inhibits its symptoms.
-      group_wait: 30s
+      # Longer than the interval of the rules, so that the cause fires, too, and inhibits its symptoms.
+      group_wait: 25s
       group_interval: 5m
       repeat_interval: 4h
       routes:

@@ -6,6 +6,7 @@
 # cluster without that series, and `^ 0` keeps the value. If exporters disagree about the owner, each owner gets an alert, or topk chooses one.
 groups:
   - name: redis-cluster-exporter
+    interval: 20s
     rules:
       # Condition: Prometheus has no series of any exporter.
       # Default limits: none.
@@ -30,13 +31,14 @@ groups:
       # Metrics: rediscluster_up.
       - alert: RedisClusterNotWatched
         # For a day while the scrapes of its exporter fail, and for an hour if the target is gone. Not if the exporter is still
-        # scraped: then the cluster was removed from its configuration. The last `unless` leaves out its former owners.
+        # scraped: then the cluster was removed from its configuration. The first three lines find its last owners.
         expr: |
-          group by (redis_cluster, redis_owner, redis_environment) (last_over_time(rediscluster_up[1h]) unless on (job, instance) up == 1
+          group by (redis_cluster, redis_owner, redis_environment) (ALERTS{alertname="RedisClusterNotWatched"}
+            or on (redis_cluster) last_over_time(rediscluster_up[90s]) or on (redis_cluster) last_over_time(rediscluster_up[1h])
+            or on (redis_cluster) last_over_time(rediscluster_up[1d:30m]))
+          and on (redis_cluster) (last_over_time(rediscluster_up[1h]) unless on (job, instance) up == 1
             or last_over_time(rediscluster_up[1d:30m]) and on (job, instance) up == 0)
           unless on (redis_cluster) rediscluster_up
-          unless max by (redis_cluster, redis_owner, redis_environment) (max_over_time(timestamp(rediscluster_up)[1d:1m]))
-            < on (redis_cluster) group_left () max by (redis_cluster) (max_over_time(timestamp(rediscluster_up)[1d:1m]))
         for: 3m
         labels:
           priority: P2
@@ -48,37 +50,18 @@ groups:
             removed on purpose, this alert ends within the hour.
           runbook_url: '{{ $externalURL }}/targets'
 
-      # Condition: The scrapes of one exporter fail, while another exporter is scraped.
-      # Default limits: none.
-      # Hold: 5m, set by `for` below.
-      # Metrics: up.
-      - alert: RedisClusterExporterScrapeFailing
-        expr: |
-          group by (job, instance) (up == 0)
-            and on (job, instance) (last_over_time(rediscluster_up[1h]) or last_over_time(rediscluster_up[1w:1h]))
-            unless on () absent(rediscluster_up)
-        for: 5m
-        labels:
-          priority: P3
-          severity: info
-        annotations:
-          summary: "Failed scrapes: Prometheus gets no metrics from one of the exporters."
-          description: >-
-            {{ $labels.instance }} has not been scraped for 5 minutes. If another exporter monitors the same clusters, only the redundancy is
-            lost. First: read the error on the targets page of Prometheus, then the log of the exporter.
-          runbook_url: '{{ $externalURL }}/targets'
-
       # Condition: The exporters of a cluster poll it, but report no decision about any alert.
       # Default limits: none.
       # Hold: 3m, set by `for` below.
       # Metrics: rediscluster_alert.
       - alert: RedisClusterExporterOutdated
-        # An exporter that is blind or has stopped polling decides nothing either.
+        # One check stands for all. An exporter decides nothing about it either if it is blind, has stopped polling, or has it disabled.
         expr: |
           group by (redis_cluster, redis_owner, redis_environment) (last_over_time(rediscluster_up[2m]))
-            unless on (redis_cluster) last_over_time(rediscluster_alert[2m])
-            unless on (redis_cluster) min by (redis_cluster) (last_over_time(rediscluster_check_unknown[2m])) == 1
+            unless on (redis_cluster) last_over_time(rediscluster_alert{check="cluster_unreachable"}[2m])
             unless on (redis_cluster) last_over_time(rediscluster_view_rank[2m]) < 1
+            unless on (redis_cluster) (last_over_time(rediscluster_view_rank[2m])
+              unless on (redis_cluster) last_over_time(rediscluster_check_unknown{check="cluster_unreachable"}[2m]))
         for: 3m
         labels:
           priority: P2
@@ -93,17 +76,17 @@ groups:
       # Condition: All checks of a cluster are unknown on one exporter, or its poll loop keeps panicking.
       # Default limits: 3 panics in 15 minutes.
       # Hold: 2m, set by `for` below.
-      # Metrics: rediscluster_poll_timestamp_seconds, rediscluster_exporter_polls_panicked_total.
+      # Metrics: rediscluster_view_rank, rediscluster_poll_timestamp_seconds, rediscluster_exporter_polls_panicked_total.
       - alert: RedisClusterFrameStale
-        # Once the last poll is three intervals ago, an exporter reports the results of all checks as unknown. A poll loop that
-        # panics in its first poll has no results. Version 0.1 only keeps the time of its last poll.
+        # Once the last poll is three intervals ago, an exporter has the view rank -1. A poll loop that panics in its first poll has
+        # no results. Versions without that rank only keep the time of their last poll.
         expr: |
-          (min without (check) (last_over_time(rediscluster_check_unknown[2m])) == 1
+          (last_over_time(rediscluster_view_rank[2m]) == -1
             or increase(rediscluster_exporter_polls_panicked_total[15m]) > 3
-            or changes(rediscluster_poll_timestamp_seconds[3m]) == 0 unless on (instance, redis_cluster) last_over_time(rediscluster_alert[3m]))
+            or changes(rediscluster_poll_timestamp_seconds[3m]) == 0 unless on (instance, redis_cluster) last_over_time(rediscluster_view_rank[3m]))
           * on (instance, redis_cluster) group_left (redis_owner, redis_environment) topk by (instance, redis_cluster) (1,
             rediscluster_up or on (instance, redis_cluster) last_over_time(rediscluster_up[15m]) or on (instance, redis_cluster) (
-              last_over_time(rediscluster_check_unknown[2m]) or last_over_time(rediscluster_exporter_polls_panicked_total[15m]) or rediscluster_poll_timestamp_seconds)) ^ 0
+              last_over_time(rediscluster_view_rank[2m]) or last_over_time(rediscluster_exporter_polls_panicked_total[15m]) or rediscluster_poll_timestamp_seconds)) ^ 0
         for: 2m
         labels:
           priority: P2
@@ -124,7 +107,7 @@ groups:
         expr: |
           group by (redis_cluster, redis_owner, redis_environment) (last_over_time(rediscluster_up[90s])) and on (redis_cluster)
             stddev by (redis_cluster) (last_over_time(rediscluster_up[90s])
-              unless on (job, instance, redis_cluster) min without (check) (last_over_time(rediscluster_check_unknown[90s])) == 1) > 0
+              unless on (job, instance, redis_cluster) last_over_time(rediscluster_view_rank[90s]) == -1) > 0
         for: 2m
         labels:
           priority: P2
@@ -139,9 +122,33 @@ groups:
             {{ with query (printf `rediscluster_up{redis_cluster=%q} == 1` $labels.redis_cluster) }}
             {{- or (first . | label `exporter_url`) (first . | label `instance` | print `http://`) }}{{ end }}/runbooks/cluster_unreachable
 
+  # The alerts with long holds.
+  - name: redis-cluster-exporter-slow
+    interval: 1m
+    rules:
+      # Condition: The scrapes of one exporter fail, while another exporter is scraped.
+      # Default limits: none.
+      # Hold: 5m, set by `for` below.
+      # Metrics: up.
+      - alert: RedisClusterExporterScrapeFailing
+        expr: |
+          group by (job, instance) (up == 0)
+            and on (job, instance) (last_over_time(rediscluster_up[1h]) or last_over_time(rediscluster_up[1w:1h]))
+            unless on () absent(rediscluster_up)
+        for: 5m
+        labels:
+          priority: P3
+          severity: info
+        annotations:
+          summary: "Failed scrapes: Prometheus gets no metrics from one of the exporters."
+          description: >-
+            {{ $labels.instance }} has not been scraped for 5 minutes. If another exporter monitors the same clusters, only the redundancy is
+            lost. First: read the error on the targets page of Prometheus, then the log of the exporter.
+          runbook_url: '{{ $externalURL }}/targets'
+
       # Condition: Exporters report different clusters under one name.
       # Default limits: none.
-      # Hold: 10m, set by `for` below.
+      # Hold: 9m, set by `for` below.
       # Metrics: rediscluster_node_name_info.
       - alert: RedisClusterNameNotUnique
         # No node is known to all exporters that report a cluster of this name. Unlike node_info, node_name_info stays while a cluster is down.
@@ -150,7 +157,7 @@ groups:
               group by (redis_cluster, node_id, job, instance) (rediscluster_node_name_info or rediscluster_node_info)))
             < count by (redis_cluster) (group by (redis_cluster, job, instance) (rediscluster_node_name_info or rediscluster_node_info)))
           * on (redis_cluster) group_right () group by (redis_cluster, redis_owner, redis_environment) (rediscluster_up)
-        for: 10m
+        for: 9m
         labels:
           priority: P2
           severity: warning
@@ -176,8 +183,7 @@ groups:
         annotations:
           summary: "Rare scrapes: with more than a minute between them, alerts fire late, and short ones are missed."
           description: >-
-            {{ $labels.instance }} was scraped {{ $value }} times in 10 minutes. First: set the scrape interval of this target to 5s, the
-            time between polls.
+            {{ $labels.instance }} was scraped {{ $value }} times in 10 minutes. First: set the scrape interval of this target to 15s.
           runbook_url: '{{ $externalURL }}/targets'
 
       # Condition: A cluster has more findings than series for them.
@@ -261,7 +267,7 @@ groups:
 
       # Condition: A node that has restarted has far fewer keys than an hour ago.
       # Default limits: half of at least 200 keys.
-      # Hold: 5m, set by `for` below.
+      # Hold: 4m, set by `for` below.
       # Metrics: rediscluster_node_keys.
       - alert: RedisClusterKeysMissing
         # data_lost needs an exporter that saw the keys. This is for nodes that started within the hour, and so did every exporter.
@@ -305,7 +311,7 @@ groups:
             and on (redis_cluster, redis_node) (rediscluster_node_uptime_seconds < 3600 unless rediscluster_node_loading == 1)
             unless on (redis_cluster, redis_node) rediscluster_node_memory_cache == 1
             unless on (redis_cluster) rediscluster_slots_observed_seconds_total >= 16384 * 3600
-        for: 5m
+        for: 4m
         labels:
           priority: P2
           severity: warning

@@ -5,15 +5,16 @@
 #   rediscluster_alert   1: the problem has lasted for the hold of its check.   0: it is over, or there is none.
 #                        Absent: the hold is running, or the result is unknown.
 #
-# The lines of an expression:
+# An alert fires if it is due for any exporter. While no exporter decides, it goes on for ten minutes, or longer if its hold is long.
+# So it survives failed scrapes and restarts. The rule reads from ALERTS whether its alert fires.
 #
-#   1. The alert fires if it is due for any exporter,
-#   2. or if it was due when that exporter last decided. So it survives failed scrapes and restarts.
-#   3. For causes and their symptoms: a decision that is no longer reported ends with any 0 of the check. A P1 waits for a minute.
-#   4. For symptoms: the alert does not expire while a cause fires, because Alertmanager would drop its end.
+#   - For causes and their symptoms: an alert that no exporter reports any more ends with any 0 of the check. A P1 waits for a minute.
+#   - For symptoms: the alert does not expire while a cause fires, because Alertmanager would drop its end.
+#   - A P1 finds the last decision with a subquery instead, so that it also survives a restart if the ruler does not store ALERTS.
 #
 # Five alerts need more, and have a comment on that.
 #
+# If you raise the priority of a check, set the interval of its group to 15s. `export` and the Helm chart do that for you.
 # Causes stand before their symptoms, because vmalert sends alerts in the order of the file.
 # Two alerts define the annotations that the others share. They copy the exporter's own text from rediscluster_alert_text.
 # Links lead to the address that Prometheus scrapes, or to the label `exporter_url` of the target.
@@ -101,7 +102,7 @@ groups:
               and on (redis_cluster) (rediscluster_alert{check="slots_uncovered"} == 0 and rediscluster_alert{check="slots_uncovered"} offset 1m))[10m:15s]), "alias", "$1", "redis_shard", "(.*)")
             * on (redis_cluster, alias) group_left (redis_shard) topk by (redis_cluster, alias) (1, last_over_time(rediscluster_shard_alias_timestamp_seconds[6h])
               or label_replace(last_over_time(rediscluster_alert{check="slots_uncovered"}[15m]), "alias", "$1", "redis_shard", "(.*)")) ^ 0
-            or ALERTS{check="slots_uncovered"} and on (redis_cluster) ALERTS{check=~"cluster_unreachable"} unless on (redis_cluster) rediscluster_alert{check="slots_uncovered"} == 0) == 1
+            or ALERTS{alertname="RedisClusterSlotsUncovered"} and on (redis_cluster) ALERTS{check=~"cluster_unreachable"} unless on (redis_cluster) rediscluster_alert{check="slots_uncovered"} == 0) == 1
         labels: { check: slots_uncovered }
         annotations:
           summary: "Uncovered slots: no live node serves them, and commands on their keys fail."
@@ -210,7 +211,7 @@ groups:
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="quorum_lost"}[40s])
             or last_over_time((1*rediscluster_alert{check="quorum_lost"} or 0*last_over_time(rediscluster_alert{check="quorum_lost"}[10m])
               and on (redis_cluster) (rediscluster_alert{check="quorum_lost"} == 0 and rediscluster_alert{check="quorum_lost"} offset 1m))[10m:15s])
-            or ALERTS{check="quorum_lost"} and on (redis_cluster) ALERTS{check=~"cluster_unreachable"} unless on (redis_cluster) rediscluster_alert{check="quorum_lost"} == 0) == 1
+            or ALERTS{alertname="RedisClusterQuorumLost"} and on (redis_cluster) ALERTS{check=~"cluster_unreachable"} unless on (redis_cluster) rediscluster_alert{check="quorum_lost"} == 0) == 1
         labels: { check: quorum_lost }
         annotations: { summary: "Quorum lost: too few voting primaries reach each other, so no failover can happen.", <<: *shared }
 
@@ -226,7 +227,7 @@ groups:
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="failover_stalled"}[40s])
             or last_over_time((1*rediscluster_alert{check="failover_stalled"} or 0*last_over_time(rediscluster_alert{check="failover_stalled"}[10m])
               and on (redis_cluster) (rediscluster_alert{check="failover_stalled"} == 0 and rediscluster_alert{check="failover_stalled"} offset 1m))[10m:15s])
-            or ALERTS{check="failover_stalled"} and on (redis_cluster) ALERTS{check=~"slots_uncovered|quorum_lost"} unless on (redis_cluster) rediscluster_alert{check="failover_stalled"} == 0) == 1
+            or ALERTS{alertname="RedisClusterFailoverStalled"} and on (redis_cluster) ALERTS{check=~"slots_uncovered|quorum_lost"} unless on (redis_cluster) rediscluster_alert{check="failover_stalled"} == 0) == 1
         labels: { check: failover_stalled }
         annotations: { summary: "Failover stalled: a primary has failed, and no replica took over its slots.", <<: *shared }
 
@@ -258,7 +259,7 @@ groups:
           (max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="commands_refused"}[40s])
             or last_over_time((1*rediscluster_alert{check="commands_refused"} or 0*last_over_time(rediscluster_alert{check="commands_refused"}[10m])
               and on (redis_cluster) (rediscluster_alert{check="commands_refused"} == 0 and rediscluster_alert{check="commands_refused"} offset 1m))[10m:15s])
-            or ALERTS{check="commands_refused"} and on (redis_cluster) ALERTS{check=~"slots_uncovered|quorum_lost|address_lost"} unless on (redis_cluster) rediscluster_alert{check="commands_refused"} == 0) == 1)
+            or ALERTS{alertname="RedisClusterCommandsRefused"} and on (redis_cluster) ALERTS{check=~"slots_uncovered|quorum_lost|address_lost"} unless on (redis_cluster) rediscluster_alert{check="commands_refused"} == 0) == 1)
           * on (redis_cluster, redis_shard) group_left (related_check) group by (redis_cluster, redis_shard, related_check) (
             label_replace(last_over_time(rediscluster_finding{check="memory_exhaustion",redis_shard!=""}[15m]), "related_check", "$1", "check", "(.*)")
             or ALERTS{check="commands_refused",related_check="memory_exhaustion"}
@@ -355,10 +356,11 @@ groups:
           max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="slots_flapping"}[40s])
             or last_over_time((1*rediscluster_alert{check="slots_flapping"} or 0*last_over_time(rediscluster_alert{check="slots_flapping"}[10m])
               and on (redis_cluster) (rediscluster_alert{check="slots_flapping"} == 0 and rediscluster_alert{check="slots_flapping"} offset 1m))[10m:15s])
-            or ALERTS{check="slots_flapping"} and on (redis_cluster) ALERTS{check=~"shard_overloaded"} unless on (redis_cluster) rediscluster_alert{check="slots_flapping"} == 0) == 1
+            or ALERTS{alertname="RedisClusterSlotsFlapping"} and on (redis_cluster) ALERTS{check=~"shard_overloaded"} unless on (redis_cluster) rediscluster_alert{check="slots_flapping"} == 0) == 1
         labels: { check: slots_flapping }
         annotations: { summary: "Flapping slots: commands on the same slots fail again and again, each time for seconds.", <<: *shared }
   - name: redis-cluster-p2
+    interval: 20s
     rules:
 
       # Condition: rediscluster_check_firing{check="replica_orphaned"} is 1. A replica follows a node that is not a working primary
@@ -369,10 +371,11 @@ groups:
       # Metrics: rediscluster_node_replication_link_up.
       - alert: RedisClusterReplicaOrphaned
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="replica_orphaned"}[40s])
-            or last_over_time((1*rediscluster_alert{check="replica_orphaned"} or 0*last_over_time(rediscluster_alert{check="replica_orphaned"}[10m])
-              and on (redis_cluster) rediscluster_alert{check="replica_orphaned"} == 0)[10m:15s])
-            or ALERTS{check="replica_orphaned"} and on (redis_cluster) ALERTS{check=~"slots_uncovered|failover_stalled|clusters_merged"} unless on (redis_cluster) rediscluster_alert{check="replica_orphaned"} == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="replica_orphaned"}
+            or last_over_time(rediscluster_alert{check="replica_orphaned"}[40s])
+            or on (redis_cluster,redis_shard,redis_node) (ALERTS{alertname="RedisClusterReplicaOrphaned"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="replica_orphaned"}[10m])
+              or ALERTS{alertname="RedisClusterReplicaOrphaned"} and on (redis_cluster) ALERTS{check=~"slots_uncovered|failover_stalled|clusters_merged"})
+              unless on (redis_cluster) rediscluster_alert{check="replica_orphaned"} == 0) == 1
         labels: { check: replica_orphaned }
         annotations: { summary: "Orphaned replica: its primary is gone, failed or in another cluster, so it protects no slots.", <<: *shared }
 
@@ -384,10 +387,11 @@ groups:
       # Metrics: rediscluster_node_replication_link_up.
       - alert: RedisClusterReplicaLinkDown
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="replica_link_down"}[40s])
-            or last_over_time((1*rediscluster_alert{check="replica_link_down"} or 0*last_over_time(rediscluster_alert{check="replica_link_down"}[10m])
-              and on (redis_cluster) rediscluster_alert{check="replica_link_down"} == 0)[10m:15s])
-            or ALERTS{check="replica_link_down"} and on (redis_cluster) ALERTS{check=~"slots_uncovered|failover_stalled|address_lost|replica_orphaned"} unless on (redis_cluster) rediscluster_alert{check="replica_link_down"} == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="replica_link_down"}
+            or last_over_time(rediscluster_alert{check="replica_link_down"}[40s])
+            or on (redis_cluster,redis_shard,redis_node) (ALERTS{alertname="RedisClusterReplicaLinkDown"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="replica_link_down"}[10m])
+              or ALERTS{alertname="RedisClusterReplicaLinkDown"} and on (redis_cluster) ALERTS{check=~"slots_uncovered|failover_stalled|address_lost|replica_orphaned"})
+              unless on (redis_cluster) rediscluster_alert{check="replica_link_down"} == 0) == 1
         labels: { check: replica_link_down }
         annotations: { summary: "Replication link down: a replica gets no new data from its primary.", <<: *shared }
 
@@ -402,10 +406,11 @@ groups:
       # Metrics: rediscluster_node_replication_lag_bytes, rediscluster_node_replication_backlog_history_bytes.
       - alert: RedisClusterReplicationLagCritical
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="replication_lag_critical"}[40s])
-            or last_over_time((1*rediscluster_alert{check="replication_lag_critical"} or 0*last_over_time(rediscluster_alert{check="replication_lag_critical"}[10m])
-              and on (redis_cluster) rediscluster_alert{check="replication_lag_critical"} == 0)[10m:15s])
-            or ALERTS{check="replication_lag_critical"} and on (redis_cluster) ALERTS{check=~"replica_link_down"} unless on (redis_cluster) rediscluster_alert{check="replication_lag_critical"} == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="replication_lag_critical"}
+            or last_over_time(rediscluster_alert{check="replication_lag_critical"}[40s])
+            or on (redis_cluster,redis_shard,redis_node) (ALERTS{alertname="RedisClusterReplicationLagCritical"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="replication_lag_critical"}[10m])
+              or ALERTS{alertname="RedisClusterReplicationLagCritical"} and on (redis_cluster) ALERTS{check=~"replica_link_down"})
+              unless on (redis_cluster) rediscluster_alert{check="replication_lag_critical"} == 0) == 1
         labels: { check: replication_lag_critical }
         annotations: { summary: "Critical replication lag: if the link breaks, a replica needs a full sync.", <<: *shared }
 
@@ -418,10 +423,11 @@ groups:
       # Metrics: rediscluster_node_replication_lag_bytes, rediscluster_node_replication_lag_seconds.
       - alert: RedisClusterReplicationLag
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="replication_lag"}[40s])
-            or last_over_time((1*rediscluster_alert{check="replication_lag"} or 0*last_over_time(rediscluster_alert{check="replication_lag"}[10m])
-              and on (redis_cluster) rediscluster_alert{check="replication_lag"} == 0)[10m:15s])
-            or ALERTS{check="replication_lag"} and on (redis_cluster) ALERTS{check=~"replication_lag_critical|replica_link_down"} unless on (redis_cluster) rediscluster_alert{check="replication_lag"} == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="replication_lag"}
+            or last_over_time(rediscluster_alert{check="replication_lag"}[40s])
+            or on (redis_cluster,redis_shard,redis_node) (ALERTS{alertname="RedisClusterReplicationLag"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="replication_lag"}[10m])
+              or ALERTS{alertname="RedisClusterReplicationLag"} and on (redis_cluster) ALERTS{check=~"replication_lag_critical|replica_link_down"})
+              unless on (redis_cluster) rediscluster_alert{check="replication_lag"} == 0) == 1
         labels: { check: replication_lag }
         annotations: { summary: "Replication lag: reads from a replica are stale, and a failover would lose writes.", <<: *shared }
 
@@ -434,8 +440,8 @@ groups:
       # Metrics: rediscluster_node_resyncs_full_total.
       - alert: RedisClusterResyncLoop
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="resync_loop"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="resync_loop"})[10m:15s])) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="resync_loop"}[64s])
+            or on (redis_cluster,redis_shard,redis_node) ALERTS{alertname="RedisClusterResyncLoop"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="resync_loop"}[10m])) == 1
         labels: { check: resync_loop }
         annotations: { summary: "Repeated full syncs: the replicas of a shard are rarely ready for a failover.", <<: *shared }
 
@@ -448,12 +454,13 @@ groups:
       - alert: RedisClusterNodeFailed
         # An exporter that has never seen a shard alive names it by an alias. The join restores the name that other exporters use.
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (label_replace(last_over_time(rediscluster_alert{check="node_failed"}[40s])
-            or last_over_time((1*rediscluster_alert{check="node_failed"} or 0*last_over_time(rediscluster_alert{check="node_failed"}[10m])
-              and on (redis_cluster) rediscluster_alert{check="node_failed"} == 0)[10m:15s]), "alias", "$1", "redis_shard", "(.*)")
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (label_replace(rediscluster_alert{check="node_failed"}
+            or last_over_time(rediscluster_alert{check="node_failed"}[40s]), "alias", "$1", "redis_shard", "(.*)")
             * on (redis_cluster, alias) group_left (redis_shard) topk by (redis_cluster, alias) (1, last_over_time(rediscluster_shard_alias_timestamp_seconds[6h])
               or label_replace(last_over_time(rediscluster_alert{check="node_failed"}[15m]), "alias", "$1", "redis_shard", "(.*)")) ^ 0
-            or ALERTS{check="node_failed"} and on (redis_cluster) ALERTS{check=~"slots_uncovered|split_brain|failover_stalled|address_lost"} unless on (redis_cluster) rediscluster_alert{check="node_failed"} == 0) == 1
+            or on (redis_cluster,redis_shard,redis_node) (ALERTS{alertname="RedisClusterNodeFailed"} and on (redis_cluster,redis_node) last_over_time(rediscluster_alert{check="node_failed"}[10m])
+              or ALERTS{alertname="RedisClusterNodeFailed"} and on (redis_cluster) ALERTS{check=~"slots_uncovered|split_brain|failover_stalled|address_lost"})
+              unless on (redis_cluster) rediscluster_alert{check="node_failed"} == 0) == 1
         labels: { check: node_failed }
         annotations: { summary: "Failed node: a majority flags it as FAIL, and its shard has lost redundancy.", <<: *with_alias }
 
@@ -466,10 +473,11 @@ groups:
       # Metrics: rediscluster_node_connected_replicas.
       - alert: RedisClusterReplicasMissing
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="replicas_missing"}[40s])
-            or last_over_time((1*rediscluster_alert{check="replicas_missing"} or 0*last_over_time(rediscluster_alert{check="replicas_missing"}[10m])
-              and on (redis_cluster) rediscluster_alert{check="replicas_missing"} == 0)[10m:15s])
-            or ALERTS{check="replicas_missing"} and on (redis_cluster) ALERTS{check=~"slots_uncovered|address_lost|replica_link_down|node_failed"} unless on (redis_cluster) rediscluster_alert{check="replicas_missing"} == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="replicas_missing"}
+            or last_over_time(rediscluster_alert{check="replicas_missing"}[40s])
+            or on (redis_cluster,redis_shard,redis_node) (ALERTS{alertname="RedisClusterReplicasMissing"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="replicas_missing"}[10m])
+              or ALERTS{alertname="RedisClusterReplicasMissing"} and on (redis_cluster) ALERTS{check=~"slots_uncovered|address_lost|replica_link_down|node_failed"})
+              unless on (redis_cluster) rediscluster_alert{check="replicas_missing"} == 0) == 1
         labels: { check: replicas_missing }
         annotations: { summary: "Replicas missing: if the primary fails, its slots may go down and data may be lost.", <<: *shared }
 
@@ -481,10 +489,11 @@ groups:
       # Metrics: rediscluster_shard_failures_survived.
       - alert: RedisClusterFailoverNotReady
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="failover_not_ready"}[40s])
-            or last_over_time((1*rediscluster_alert{check="failover_not_ready"} or 0*last_over_time(rediscluster_alert{check="failover_not_ready"}[10m])
-              and on (redis_cluster) rediscluster_alert{check="failover_not_ready"} == 0)[10m:15s])
-            or ALERTS{check="failover_not_ready"} and on (redis_cluster) ALERTS{check=~"slots_uncovered|failover_stalled|address_lost|replica_link_down|replicas_missing"} unless on (redis_cluster) rediscluster_alert{check="failover_not_ready"} == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="failover_not_ready"}
+            or last_over_time(rediscluster_alert{check="failover_not_ready"}[40s])
+            or on (redis_cluster,redis_shard,redis_node) (ALERTS{alertname="RedisClusterFailoverNotReady"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="failover_not_ready"}[10m])
+              or ALERTS{alertname="RedisClusterFailoverNotReady"} and on (redis_cluster) ALERTS{check=~"slots_uncovered|failover_stalled|address_lost|replica_link_down|replicas_missing"})
+              unless on (redis_cluster) rediscluster_alert{check="failover_not_ready"} == 0) == 1
         labels: { check: failover_not_ready }
         annotations: { summary: "No failover candidate: if the primary of a shard fails now, its slots go down or are served badly.", <<: *shared }
 
@@ -497,10 +506,11 @@ groups:
       # Metrics: rediscluster_node_known_nodes.
       - alert: RedisClusterMembershipDisagrees
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="membership_disagrees"}[40s])
-            or last_over_time((1*rediscluster_alert{check="membership_disagrees"} or 0*last_over_time(rediscluster_alert{check="membership_disagrees"}[10m])
-              and on (redis_cluster) rediscluster_alert{check="membership_disagrees"} == 0)[10m:15s])
-            or ALERTS{check="membership_disagrees"} and on (redis_cluster) ALERTS{check=~"split_brain|clusters_merged"} unless on (redis_cluster) rediscluster_alert{check="membership_disagrees"} == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="membership_disagrees"}
+            or last_over_time(rediscluster_alert{check="membership_disagrees"}[40s])
+            or on (redis_cluster,redis_shard,redis_node) (ALERTS{alertname="RedisClusterMembershipDisagrees"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="membership_disagrees"}[10m])
+              or ALERTS{alertname="RedisClusterMembershipDisagrees"} and on (redis_cluster) ALERTS{check=~"split_brain|clusters_merged"})
+              unless on (redis_cluster) rediscluster_alert{check="membership_disagrees"} == 0) == 1
         labels: { check: membership_disagrees }
         annotations: { summary: "Membership differs: reachable nodes do not know the same set of nodes.", <<: *shared }
 
@@ -512,10 +522,11 @@ groups:
       # Metrics: rediscluster_nodes_known, rediscluster_primaries.
       - alert: RedisClusterNodesUnexpected
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="nodes_unexpected"}[40s])
-            or last_over_time((1*rediscluster_alert{check="nodes_unexpected"} or 0*last_over_time(rediscluster_alert{check="nodes_unexpected"}[10m])
-              and on (redis_cluster) rediscluster_alert{check="nodes_unexpected"} == 0)[10m:15s])
-            or ALERTS{check="nodes_unexpected"} and on (redis_cluster) ALERTS{check=~"clusters_merged|membership_disagrees"} unless on (redis_cluster) rediscluster_alert{check="nodes_unexpected"} == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="nodes_unexpected"}
+            or last_over_time(rediscluster_alert{check="nodes_unexpected"}[40s])
+            or on (redis_cluster,redis_shard,redis_node) (ALERTS{alertname="RedisClusterNodesUnexpected"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="nodes_unexpected"}[10m])
+              or ALERTS{alertname="RedisClusterNodesUnexpected"} and on (redis_cluster) ALERTS{check=~"clusters_merged|membership_disagrees"})
+              unless on (redis_cluster) rediscluster_alert{check="nodes_unexpected"} == 0) == 1
         labels: { check: nodes_unexpected }
         annotations: { summary: "Unexpected cluster size: nodes are missing, or unknown nodes have joined.", <<: *shared }
 
@@ -529,10 +540,11 @@ groups:
       # Metrics: rediscluster_node_up, rediscluster_node_connect_up.
       - alert: RedisClusterNodeUnreachable
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="node_unreachable"}[40s])
-            or last_over_time((1*rediscluster_alert{check="node_unreachable"} or 0*last_over_time(rediscluster_alert{check="node_unreachable"}[10m])
-              and on (redis_cluster) rediscluster_alert{check="node_unreachable"} == 0)[10m:15s])
-            or ALERTS{check="node_unreachable"} and on (redis_cluster) ALERTS{check=~"quorum_lost|cluster_unreachable|address_lost|connections_refused|shard_overloaded|node_failed"} unless on (redis_cluster) rediscluster_alert{check="node_unreachable"} == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="node_unreachable"}
+            or last_over_time(rediscluster_alert{check="node_unreachable"}[40s])
+            or on (redis_cluster,redis_shard,redis_node) (ALERTS{alertname="RedisClusterNodeUnreachable"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="node_unreachable"}[10m])
+              or ALERTS{alertname="RedisClusterNodeUnreachable"} and on (redis_cluster) ALERTS{check=~"quorum_lost|cluster_unreachable|address_lost|connections_refused|shard_overloaded|node_failed"})
+              unless on (redis_cluster) rediscluster_alert{check="node_unreachable"} == 0) == 1
         labels: { check: node_unreachable }
         annotations: { summary: "Unreachable node: the exporter gets no reply or no new connection, but no majority flags it as FAIL.", <<: *shared }
 
@@ -543,10 +555,11 @@ groups:
       # Metrics: rediscluster_partitions.
       - alert: RedisClusterPartitioned
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="partitioned"}[40s])
-            or last_over_time((1*rediscluster_alert{check="partitioned"} or 0*last_over_time(rediscluster_alert{check="partitioned"}[10m])
-              and on (redis_cluster) rediscluster_alert{check="partitioned"} == 0)[10m:15s])
-            or ALERTS{check="partitioned"} and on (redis_cluster) ALERTS{check=~"split_brain|quorum_lost|address_lost"} unless on (redis_cluster) rediscluster_alert{check="partitioned"} == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="partitioned"}
+            or last_over_time(rediscluster_alert{check="partitioned"}[40s])
+            or on (redis_cluster,redis_shard,redis_node) (ALERTS{alertname="RedisClusterPartitioned"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="partitioned"}[10m])
+              or ALERTS{alertname="RedisClusterPartitioned"} and on (redis_cluster) ALERTS{check=~"split_brain|quorum_lost|address_lost"})
+              unless on (redis_cluster) rediscluster_alert{check="partitioned"} == 0) == 1
         labels: { check: partitioned }
         annotations: { summary: "Network partition: groups of nodes cannot reach each other, and writes may be lost.", <<: *shared }
 
@@ -557,10 +570,11 @@ groups:
       # Metrics: rediscluster_node_suspected_by.
       - alert: RedisClusterNodeSuspected
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="node_suspected"}[40s])
-            or last_over_time((1*rediscluster_alert{check="node_suspected"} or 0*last_over_time(rediscluster_alert{check="node_suspected"}[10m])
-              and on (redis_cluster) rediscluster_alert{check="node_suspected"} == 0)[10m:15s])
-            or ALERTS{check="node_suspected"} and on (redis_cluster) ALERTS{check=~"split_brain|address_lost|partitioned"} unless on (redis_cluster) rediscluster_alert{check="node_suspected"} == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="node_suspected"}
+            or last_over_time(rediscluster_alert{check="node_suspected"}[40s])
+            or on (redis_cluster,redis_shard,redis_node) (ALERTS{alertname="RedisClusterNodeSuspected"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="node_suspected"}[10m])
+              or ALERTS{alertname="RedisClusterNodeSuspected"} and on (redis_cluster) ALERTS{check=~"split_brain|address_lost|partitioned"})
+              unless on (redis_cluster) rediscluster_alert{check="node_suspected"} == 0) == 1
         labels: { check: node_suspected }
         annotations: { summary: "Node cut off from peers: it replies to the exporter, but the cluster may fail it over.", <<: *shared }
 
@@ -572,10 +586,11 @@ groups:
       # Metrics: rediscluster_slot_maps.
       - alert: RedisClusterSlotMapsDisagree
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="slot_maps_disagree"}[40s])
-            or last_over_time((1*rediscluster_alert{check="slot_maps_disagree"} or 0*last_over_time(rediscluster_alert{check="slot_maps_disagree"}[10m])
-              and on (redis_cluster) rediscluster_alert{check="slot_maps_disagree"} == 0)[10m:15s])
-            or ALERTS{check="slot_maps_disagree"} and on (redis_cluster) ALERTS{check=~"split_brain|partitioned"} unless on (redis_cluster) rediscluster_alert{check="slot_maps_disagree"} == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="slot_maps_disagree"}
+            or last_over_time(rediscluster_alert{check="slot_maps_disagree"}[40s])
+            or on (redis_cluster,redis_shard,redis_node) (ALERTS{alertname="RedisClusterSlotMapsDisagree"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="slot_maps_disagree"}[10m])
+              or ALERTS{alertname="RedisClusterSlotMapsDisagree"} and on (redis_cluster) ALERTS{check=~"split_brain|partitioned"})
+              unless on (redis_cluster) rediscluster_alert{check="slot_maps_disagree"} == 0) == 1
         labels: { check: slot_maps_disagree }
         annotations: { summary: "Different slot maps: some nodes redirect clients to the wrong owner.", <<: *shared }
 
@@ -586,10 +601,11 @@ groups:
       # Metrics: rediscluster_node_config_epoch.
       - alert: RedisClusterEpochCollision
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="epoch_collision"}[40s])
-            or last_over_time((1*rediscluster_alert{check="epoch_collision"} or 0*last_over_time(rediscluster_alert{check="epoch_collision"}[10m])
-              and on (redis_cluster) rediscluster_alert{check="epoch_collision"} == 0)[10m:15s])
-            or ALERTS{check="epoch_collision"} and on (redis_cluster) ALERTS{check=~"slot_maps_disagree"} unless on (redis_cluster) rediscluster_alert{check="epoch_collision"} == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="epoch_collision"}
+            or last_over_time(rediscluster_alert{check="epoch_collision"}[40s])
+            or on (redis_cluster,redis_shard,redis_node) (ALERTS{alertname="RedisClusterEpochCollision"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="epoch_collision"}[10m])
+              or ALERTS{alertname="RedisClusterEpochCollision"} and on (redis_cluster) ALERTS{check=~"slot_maps_disagree"})
+              unless on (redis_cluster) rediscluster_alert{check="epoch_collision"} == 0) == 1
         labels: { check: epoch_collision }
         annotations: { summary: "Epoch collision: two primaries have the same epoch, so neither wins if both claim a slot.", <<: *shared }
 
@@ -610,10 +626,11 @@ groups:
       # Metrics: rediscluster_node_response_seconds, rediscluster_node_stalls_total.
       - alert: RedisClusterNodeSlow
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="node_slow"}[40s])
-            or last_over_time((1*rediscluster_alert{check="node_slow"} or 0*last_over_time(rediscluster_alert{check="node_slow"}[10m])
-              and on (redis_cluster) rediscluster_alert{check="node_slow"} == 0)[10m:15s])
-            or ALERTS{check="node_slow"} and on (redis_cluster) ALERTS{check=~"shard_overloaded"} unless on (redis_cluster) rediscluster_alert{check="node_slow"} == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="node_slow"}
+            or last_over_time(rediscluster_alert{check="node_slow"}[40s])
+            or on (redis_cluster,redis_shard,redis_node) (ALERTS{alertname="RedisClusterNodeSlow"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="node_slow"}[10m])
+              or ALERTS{alertname="RedisClusterNodeSlow"} and on (redis_cluster) ALERTS{check=~"shard_overloaded"})
+              unless on (redis_cluster) rediscluster_alert{check="node_slow"} == 0) == 1
         labels: { check: node_slow }
         annotations: { summary: "Slow node: clients wait for its replies.", <<: *shared }
 
@@ -627,9 +644,10 @@ groups:
       # Metrics: rediscluster_node_memory_fragmentation_ratio, rediscluster_node_memory_fragmentation_bytes.
       - alert: RedisClusterFragmentationHigh
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="fragmentation_high"}[40s])
-            or last_over_time((1*rediscluster_alert{check="fragmentation_high"} or 0*last_over_time(rediscluster_alert{check="fragmentation_high"}[25m])
-              and on (redis_cluster) rediscluster_alert{check="fragmentation_high"} == 0)[25m:15s])) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="fragmentation_high"}
+            or last_over_time(rediscluster_alert{check="fragmentation_high"}[40s])
+            or on (redis_cluster,redis_shard,redis_node) ALERTS{alertname="RedisClusterFragmentationHigh"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="fragmentation_high"}[25m])
+              unless on (redis_cluster) rediscluster_alert{check="fragmentation_high"} == 0) == 1
         labels: { check: fragmentation_high }
         annotations: { summary: "High fragmentation: a node uses far more memory than its data needs.", <<: *shared }
 
@@ -641,8 +659,8 @@ groups:
       # Metrics: rediscluster_node_memory_rss_bytes, rediscluster_node_memory_used_bytes.
       - alert: RedisClusterMemorySwapping
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="memory_swapping"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="memory_swapping"})[10m:15s])) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="memory_swapping"}[64s])
+            or on (redis_cluster,redis_shard,redis_node) ALERTS{alertname="RedisClusterMemorySwapping"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="memory_swapping"}[10m])) == 1
         labels: { check: memory_swapping }
         annotations: { summary: "Memory not resident: a node may be swapping, so that commands wait for the disk.", <<: *shared }
 
@@ -656,10 +674,11 @@ groups:
       # Metrics: rediscluster_node_keys_evicted_total, rediscluster_node_keyspace_misses_total.
       - alert: RedisClusterEvictionPressure
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="eviction_pressure"}[40s])
-            or last_over_time((1*rediscluster_alert{check="eviction_pressure"} or 0*last_over_time(rediscluster_alert{check="eviction_pressure"}[25m])
-              and on (redis_cluster) rediscluster_alert{check="eviction_pressure"} == 0)[25m:15s])
-            or ALERTS{check="eviction_pressure"} and on (redis_cluster) ALERTS{check=~"memory_exhaustion"} unless on (redis_cluster) rediscluster_alert{check="eviction_pressure"} == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="eviction_pressure"}
+            or last_over_time(rediscluster_alert{check="eviction_pressure"}[40s])
+            or on (redis_cluster,redis_shard,redis_node) (ALERTS{alertname="RedisClusterEvictionPressure"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="eviction_pressure"}[25m])
+              or ALERTS{alertname="RedisClusterEvictionPressure"} and on (redis_cluster) ALERTS{check=~"memory_exhaustion"})
+              unless on (redis_cluster) rediscluster_alert{check="eviction_pressure"} == 0) == 1
         labels: { check: eviction_pressure }
         annotations: { summary: "Eviction pressure: a node evicts keys that clients still need.", <<: *shared }
 
@@ -673,12 +692,14 @@ groups:
       # Metrics: rediscluster_slots_open, rediscluster_migration_keys_remaining.
       - alert: RedisClusterMigrationStalled
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="migration_stalled"}[40s])
-            or last_over_time((1*rediscluster_alert{check="migration_stalled"} or 0*last_over_time(rediscluster_alert{check="migration_stalled"}[10m])
-              and on (redis_cluster) rediscluster_alert{check="migration_stalled"} == 0)[10m:15s])) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="migration_stalled"}
+            or last_over_time(rediscluster_alert{check="migration_stalled"}[40s])
+            or on (redis_cluster,redis_shard,redis_node) ALERTS{alertname="RedisClusterMigrationStalled"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="migration_stalled"}[10m])
+              unless on (redis_cluster) rediscluster_alert{check="migration_stalled"} == 0) == 1
         labels: { check: migration_stalled }
         annotations: { summary: "Slot migration stalled or failed: clients may not find keys of slots that were left open.", <<: *shared }
   - name: redis-cluster-p2-part2
+    interval: 20s
     rules:
 
       # Condition: rediscluster_check_firing{check="migration_unsafe"} is 1 when slots are being migrated to a primary (the target),
@@ -692,8 +713,8 @@ groups:
       # Metrics: rediscluster_node_memory_used_bytes, rediscluster_node_memory_limit_bytes.
       - alert: RedisClusterMigrationUnsafe
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="migration_unsafe"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="migration_unsafe"})[10m:15s])) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="migration_unsafe"}[64s])
+            or on (redis_cluster,redis_shard,redis_node) ALERTS{alertname="RedisClusterMigrationUnsafe"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="migration_unsafe"}[10m])) == 1
         labels: { check: migration_unsafe }
         annotations: { summary: "Unsafe slot migration: the target node may run out of memory.", <<: *shared }
 
@@ -708,8 +729,8 @@ groups:
       # Metrics: rediscluster_finding. Only the status page has the values.
       - alert: RedisClusterOrphanedKeys
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="orphaned_keys"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="orphaned_keys"})[40m:15s])) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="orphaned_keys"}[64s])
+            or on (redis_cluster,redis_shard,redis_node) ALERTS{alertname="RedisClusterOrphanedKeys"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="orphaned_keys"}[40m])) == 1
         labels: { check: orphaned_keys }
         annotations: { summary: "Orphaned keys: a node holds keys of slots that it does not own. Clients cannot read them.", <<: *shared }
 
@@ -722,8 +743,8 @@ groups:
       # Metrics: rediscluster_node_errors_total.
       - alert: RedisClusterRedirectStorm
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="redirect_storm"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="redirect_storm"})[10m:15s])) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="redirect_storm"}[64s])
+            or on (redis_cluster,redis_shard,redis_node) ALERTS{alertname="RedisClusterRedirectStorm"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="redirect_storm"}[10m])) == 1
         labels: { check: redirect_storm }
         annotations: { summary: "Redirect storm: clients send many commands to the wrong node and need a second round trip.", <<: *shared }
 
@@ -737,8 +758,8 @@ groups:
       # Metrics: rediscluster_node_rdb_last_save_ok, rediscluster_node_aof_last_write_ok.
       - alert: RedisClusterPersistenceFailing
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="persistence_failing"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="persistence_failing"})[10m:15s])) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="persistence_failing"}[64s])
+            or on (redis_cluster,redis_shard,redis_node) ALERTS{alertname="RedisClusterPersistenceFailing"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="persistence_failing"}[10m])) == 1
         labels: { check: persistence_failing }
         annotations: { summary: "Persistence failing: a node cannot save its data and would lose it in a restart.", <<: *shared }
 
@@ -753,8 +774,8 @@ groups:
       # Metrics: rediscluster_node_clients_connected, rediscluster_node_clients_max.
       - alert: RedisClusterClientsNearLimit
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="clients_near_limit"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="clients_near_limit"})[10m:15s])) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="clients_near_limit"}[64s])
+            or on (redis_cluster,redis_shard,redis_node) ALERTS{alertname="RedisClusterClientsNearLimit"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="clients_near_limit"}[10m])) == 1
         labels: { check: clients_near_limit }
         annotations: { summary: "Connection limit almost reached: a node will soon reject new clients.", <<: *shared }
 
@@ -770,8 +791,8 @@ groups:
       # Metrics: rediscluster_node_bus_send_buffer_used_max_bytes.
       - alert: RedisClusterBusLinksSaturated
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="bus_links_saturated"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="bus_links_saturated"})[10m:15s])) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="bus_links_saturated"}[64s])
+            or on (redis_cluster,redis_shard,redis_node) ALERTS{alertname="RedisClusterBusLinksSaturated"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="bus_links_saturated"}[10m])) == 1
         labels: { check: bus_links_saturated }
         annotations: { summary: "Cluster bus saturated: messages between nodes wait in send buffers, or get lost.", <<: *shared }
 
@@ -785,8 +806,8 @@ groups:
       # Metrics: rediscluster_finding. Only the status page has the values.
       - alert: RedisClusterConfigDrift
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="config_drift"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="config_drift"})[20m:15s])) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="config_drift"}[64s])
+            or on (redis_cluster,redis_shard,redis_node) ALERTS{alertname="RedisClusterConfigDrift"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="config_drift"}[20m])) == 1
         labels: { check: config_drift }
         annotations: { summary: "Configuration drift: nodes differ in a safety setting, so a failover may change behaviour.", <<: *shared }
 
@@ -798,10 +819,11 @@ groups:
       # Metrics: rediscluster_nodes_reachable, rediscluster_node_ask_error.
       - alert: RedisClusterViewIncomplete
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="view_incomplete"}[40s])
-            or last_over_time((1*rediscluster_alert{check="view_incomplete"} or 0*last_over_time(rediscluster_alert{check="view_incomplete"}[10m])
-              and on (redis_cluster) rediscluster_alert{check="view_incomplete"} == 0)[10m:15s])
-            or ALERTS{check="view_incomplete"} and on (redis_cluster) ALERTS{check=~"quorum_lost|cluster_unreachable"} unless on (redis_cluster) rediscluster_alert{check="view_incomplete"} == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="view_incomplete"}
+            or last_over_time(rediscluster_alert{check="view_incomplete"}[40s])
+            or on (redis_cluster,redis_shard,redis_node) (ALERTS{alertname="RedisClusterViewIncomplete"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="view_incomplete"}[10m])
+              or ALERTS{alertname="RedisClusterViewIncomplete"} and on (redis_cluster) ALERTS{check=~"quorum_lost|cluster_unreachable"})
+              unless on (redis_cluster) rediscluster_alert{check="view_incomplete"} == 0) == 1
         labels: { check: view_incomplete }
         annotations: { summary: "Incomplete view: the exporter cannot query enough nodes, so problems may go unnoticed.", <<: *shared }
 
@@ -812,10 +834,11 @@ groups:
       # Metrics: rediscluster_finding. Only the status page has the values.
       - alert: RedisClusterSeedsDisagree
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="seeds_disagree"}[40s])
-            or last_over_time((1*rediscluster_alert{check="seeds_disagree"} or 0*last_over_time(rediscluster_alert{check="seeds_disagree"}[10m])
-              and on (redis_cluster) rediscluster_alert{check="seeds_disagree"} == 0)[10m:15s])
-            or ALERTS{check="seeds_disagree"} and on (redis_cluster) ALERTS{check=~"cluster_unreachable"} unless on (redis_cluster) rediscluster_alert{check="seeds_disagree"} == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="seeds_disagree"}
+            or last_over_time(rediscluster_alert{check="seeds_disagree"}[40s])
+            or on (redis_cluster,redis_shard,redis_node) (ALERTS{alertname="RedisClusterSeedsDisagree"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="seeds_disagree"}[10m])
+              or ALERTS{alertname="RedisClusterSeedsDisagree"} and on (redis_cluster) ALERTS{check=~"cluster_unreachable"})
+              unless on (redis_cluster) rediscluster_alert{check="seeds_disagree"} == 0) == 1
         labels: { check: seeds_disagree }
         annotations: { summary: "Seeds disagree: they lead to different clusters, so a restarted exporter may monitor the wrong one.", <<: *shared }
 
@@ -827,8 +850,8 @@ groups:
       # Metrics: rediscluster_node_slots_owned.
       - alert: RedisClusterClusterNotFormed
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="cluster_not_formed"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="cluster_not_formed"})[10m:15s])) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="cluster_not_formed"}[64s])
+            or on (redis_cluster,redis_shard,redis_node) ALERTS{alertname="RedisClusterClusterNotFormed"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="cluster_not_formed"}[10m])) == 1
         labels: { check: cluster_not_formed }
         annotations: { summary: "Cluster not formed: its nodes serve no slots.", <<: *shared }
 
@@ -841,10 +864,11 @@ groups:
       # Metrics: rediscluster_slots_unserved_seconds_total.
       - alert: RedisClusterSlotsInterrupted
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="slots_interrupted"}[40s])
-            or last_over_time((1*rediscluster_alert{check="slots_interrupted"} or 0*last_over_time(rediscluster_alert{check="slots_interrupted"}[10m])
-              and on (redis_cluster) rediscluster_alert{check="slots_interrupted"} == 0)[10m:15s])
-            or ALERTS{check="slots_interrupted"} and on (redis_cluster) ALERTS{check=~"slots_flapping|shard_overloaded"} unless on (redis_cluster) rediscluster_alert{check="slots_interrupted"} == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="slots_interrupted"}
+            or last_over_time(rediscluster_alert{check="slots_interrupted"}[40s])
+            or on (redis_cluster,redis_shard,redis_node) (ALERTS{alertname="RedisClusterSlotsInterrupted"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="slots_interrupted"}[10m])
+              or ALERTS{alertname="RedisClusterSlotsInterrupted"} and on (redis_cluster) ALERTS{check=~"slots_flapping|shard_overloaded"})
+              unless on (redis_cluster) rediscluster_alert{check="slots_interrupted"} == 0) == 1
         labels: { check: slots_interrupted }
         annotations: { summary: "Interrupted slots: commands on the same slots have failed for some seconds, several times in an hour.", <<: *shared }
 
@@ -856,8 +880,8 @@ groups:
       # Metrics: rediscluster_finding. Only the status page has the values.
       - alert: RedisClusterHostnameUnresolved
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="hostname_unresolved"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="hostname_unresolved"})[10m:15s])) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="hostname_unresolved"}[64s])
+            or on (redis_cluster,redis_shard,redis_node) ALERTS{alertname="RedisClusterHostnameUnresolved"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="hostname_unresolved"}[10m])) == 1
         labels: { check: hostname_unresolved }
         annotations: { summary: "Host name does not resolve: clients may be unable to follow redirects.", <<: *shared }
 
@@ -872,8 +896,8 @@ groups:
       # Metrics: rediscluster_node_clients_evicted_total, rediscluster_node_client_output_buffer_disconnections_total.
       - alert: RedisClusterClientsRejected
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="clients_rejected"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="clients_rejected"})[10m:15s])) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="clients_rejected"}[64s])
+            or on (redis_cluster,redis_shard,redis_node) ALERTS{alertname="RedisClusterClientsRejected"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="clients_rejected"}[10m])) == 1
         labels: { check: clients_rejected }
         annotations: { summary: "Clients rejected: a node closes their connections or refuses their reads.", <<: *shared }
 
@@ -888,8 +912,8 @@ groups:
       # Metrics: rediscluster_failover_traffic_ratio.
       - alert: RedisClusterFailoverTrafficMissing
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="failover_traffic_missing"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="failover_traffic_missing"})[10m:15s])) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="failover_traffic_missing"}[64s])
+            or on (redis_cluster,redis_shard,redis_node) ALERTS{alertname="RedisClusterFailoverTrafficMissing"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="failover_traffic_missing"}[10m])) == 1
         labels: { check: failover_traffic_missing }
         annotations: { summary: "Traffic missing after a failover: clients do not use the new primary.", <<: *shared }
 
@@ -902,8 +926,8 @@ groups:
       # Metrics: rediscluster_node_full_in_seconds.
       - alert: RedisClusterFullWithinHours
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="full_within_hours"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="full_within_hours"})[20m:15s])) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="full_within_hours"}[64s])
+            or on (redis_cluster,redis_shard,redis_node) ALERTS{alertname="RedisClusterFullWithinHours"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="full_within_hours"}[20m])) == 1
         labels: { check: full_within_hours }
         annotations: { summary: "Limit reached within hours: a node will refuse writes or connections.", <<: *shared }
 
@@ -924,10 +948,11 @@ groups:
       # Metrics: rediscluster_node_requests_failed_total, rediscluster_node_requests_total.
       - alert: RedisClusterRequestsFailing
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="requests_failing"}[40s])
-            or last_over_time((1*rediscluster_alert{check="requests_failing"} or 0*last_over_time(rediscluster_alert{check="requests_failing"}[10m])
-              and on (redis_cluster) rediscluster_alert{check="requests_failing"} == 0)[10m:15s])
-            or ALERTS{check="requests_failing"} and on (redis_cluster) ALERTS{check=~"commands_refused"} unless on (redis_cluster) rediscluster_alert{check="requests_failing"} == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="requests_failing"}
+            or last_over_time(rediscluster_alert{check="requests_failing"}[40s])
+            or on (redis_cluster,redis_shard,redis_node) (ALERTS{alertname="RedisClusterRequestsFailing"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="requests_failing"}[10m])
+              or ALERTS{alertname="RedisClusterRequestsFailing"} and on (redis_cluster) ALERTS{check=~"commands_refused"})
+              unless on (redis_cluster) rediscluster_alert{check="requests_failing"} == 0) == 1
         labels: { check: requests_failing }
         annotations: { summary: "Failing requests: applications get errors, or fewer requests succeed than expected.", <<: *shared }
 
@@ -942,8 +967,8 @@ groups:
       # Metrics: rediscluster_node_keys.
       - alert: RedisClusterKeysFlushed
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="keys_flushed"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="keys_flushed"})[10m:15s])) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="keys_flushed"}[64s])
+            or on (redis_cluster,redis_shard,redis_node) ALERTS{alertname="RedisClusterKeysFlushed"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="keys_flushed"}[10m])) == 1
         labels: { check: keys_flushed }
         annotations: { summary: "Keys flushed or lost: a flush has emptied a primary, or a shard that may be a cache has lost data.", <<: *shared }
 
@@ -956,13 +981,15 @@ groups:
       # Metrics: rediscluster_node_busy_ratio.
       - alert: RedisClusterNodeSaturated
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="node_saturated"}[40s])
-            or last_over_time((1*rediscluster_alert{check="node_saturated"} or 0*last_over_time(rediscluster_alert{check="node_saturated"}[10m])
-              and on (redis_cluster) rediscluster_alert{check="node_saturated"} == 0)[10m:15s])
-            or ALERTS{check="node_saturated"} and on (redis_cluster) ALERTS{check=~"shard_overloaded"} unless on (redis_cluster) rediscluster_alert{check="node_saturated"} == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="node_saturated"}
+            or last_over_time(rediscluster_alert{check="node_saturated"}[40s])
+            or on (redis_cluster,redis_shard,redis_node) (ALERTS{alertname="RedisClusterNodeSaturated"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="node_saturated"}[10m])
+              or ALERTS{alertname="RedisClusterNodeSaturated"} and on (redis_cluster) ALERTS{check=~"shard_overloaded"})
+              unless on (redis_cluster) rediscluster_alert{check="node_saturated"} == 0) == 1
         labels: { check: node_saturated }
         annotations: { summary: "Saturated node: its main thread is almost always busy, so more load will make clients wait.", <<: *shared }
-  - name: redis-cluster-p3
+  - name: redis-cluster-p3-symptoms
+    interval: 30s
     rules:
 
       # Condition: rediscluster_check_firing{check="fragmentation_elevated"} is 1 when the mem_fragmentation_ratio of a node is
@@ -974,12 +1001,70 @@ groups:
       # Metrics: rediscluster_node_memory_fragmentation_ratio, rediscluster_node_memory_fragmentation_bytes.
       - alert: RedisClusterFragmentationElevated
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="fragmentation_elevated"}[40s])
-            or last_over_time((1*rediscluster_alert{check="fragmentation_elevated"} or 0*last_over_time(rediscluster_alert{check="fragmentation_elevated"}[1h10m])
-              and on (redis_cluster) rediscluster_alert{check="fragmentation_elevated"} == 0)[1h10m:15s])
-            or ALERTS{check="fragmentation_elevated"} and on (redis_cluster) ALERTS{check=~"fragmentation_high"} unless on (redis_cluster) rediscluster_alert{check="fragmentation_elevated"} == 0) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="fragmentation_elevated"}
+            or last_over_time(rediscluster_alert{check="fragmentation_elevated"}[40s])
+            or on (redis_cluster,redis_shard,redis_node) (ALERTS{alertname="RedisClusterFragmentationElevated"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="fragmentation_elevated"}[1h10m])
+              or ALERTS{alertname="RedisClusterFragmentationElevated"} and on (redis_cluster) ALERTS{check=~"fragmentation_high"})
+              unless on (redis_cluster) rediscluster_alert{check="fragmentation_elevated"} == 0) == 1
         labels: { check: fragmentation_elevated }
         annotations: { summary: "Elevated fragmentation: a node uses more memory than its data needs.", <<: *shared }
+
+      # Condition: rediscluster_check_firing{check="migration_slow"} is 1 when the same slots have been open for longer than
+      # limits.migration_slow_seconds (default 5 minutes). A slot is open while it is being migrated from one primary (the source)
+      # to another primary (the target).
+      # The check also fires when no key of an open slot has moved for 75 seconds, as after an interrupted
+      # redis-cli --cluster reshard.
+      # Default limits: migration_idle_seconds 5m, migration_slow_seconds 5m.
+      # Hold: 0s, unless checks.migration_slow.hold is set.
+      # Metrics: rediscluster_migration_oldest_start_timestamp_seconds.
+      - alert: RedisClusterMigrationSlow
+        expr: |
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="migration_slow"}
+            or last_over_time(rediscluster_alert{check="migration_slow"}[40s])
+            or on (redis_cluster,redis_shard,redis_node) (ALERTS{alertname="RedisClusterMigrationSlow"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="migration_slow"}[10m])
+              or ALERTS{alertname="RedisClusterMigrationSlow"} and on (redis_cluster) ALERTS{check=~"migration_stalled"})
+              unless on (redis_cluster) rediscluster_alert{check="migration_slow"} == 0) == 1
+        labels: { check: migration_slow }
+        annotations: { summary: "Slow slot migration: slots have been open for too long, or their keys have stopped moving.", <<: *shared }
+
+      # Condition: A ghost is an entry in CLUSTER NODES for a node that no longer exists.
+      # rediscluster_check_firing{check="ghost_nodes"} is 1 for these entries:
+      # - an entry without an address (noaddr), or with an address at which another node replies
+      # - a failed primary without slots
+      # - a failed replica in whose place another replica has joined
+      # - a failed node that most other nodes have already forgotten
+      # - a handshake that never completes
+      # Default limits: failover_recent_seconds 15m.
+      # Hold: 1h, unless checks.ghost_nodes.hold is set.
+      # Metrics: rediscluster_node_known_nodes.
+      - alert: RedisClusterGhostNodes
+        expr: |
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="ghost_nodes"}
+            or last_over_time(rediscluster_alert{check="ghost_nodes"}[40s])
+            or on (redis_cluster,redis_shard,redis_node) (ALERTS{alertname="RedisClusterGhostNodes"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="ghost_nodes"}[1h10m])
+              or ALERTS{alertname="RedisClusterGhostNodes"} and on (redis_cluster) ALERTS{check=~"slots_uncovered|address_lost|node_failed"})
+              unless on (redis_cluster) rediscluster_alert{check="ghost_nodes"} == 0) == 1
+        labels: { check: ghost_nodes }
+        annotations: { summary: "Ghost nodes: removed nodes are still in the node tables and may return with old data.", <<: *shared }
+
+      # Condition: rediscluster_check_firing{check="node_stalled"} is 1. A node had a stall: it served no client for longer than
+      # limits.node_response_seconds (default 1 s). A stall is reported for limits.stall_recent_seconds (default 15 minutes). The
+      # alert names the cause. node_slow reports repeated stalls, also shorter ones.
+      # Default limits: node_response_seconds 1s, stall_recent_seconds 15m.
+      # Hold: 0s, unless checks.node_stalled.hold is set.
+      # Metrics: rediscluster_node_response_seconds, rediscluster_node_stalls_total.
+      - alert: RedisClusterNodeStalled
+        expr: |
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="node_stalled"}
+            or last_over_time(rediscluster_alert{check="node_stalled"}[40s])
+            or on (redis_cluster,redis_shard,redis_node) (ALERTS{alertname="RedisClusterNodeStalled"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="node_stalled"}[10m])
+              or ALERTS{alertname="RedisClusterNodeStalled"} and on (redis_cluster) ALERTS{check=~"slots_flapping|shard_overloaded"})
+              unless on (redis_cluster) rediscluster_alert{check="node_stalled"} == 0) == 1
+        labels: { check: node_stalled }
+        annotations: { summary: "Stall: a node was blocked for seconds, and all its clients had to wait.", <<: *shared }
+  - name: redis-cluster-p3
+    interval: 1m
+    rules:
 
       # Condition: rediscluster_check_firing{check="gossip_rate_high"} is 1 when a node sends far more messages over the cluster bus
       # than the number of nodes and cluster-node-timeout explain. It is also 1 when a node sends more than
@@ -992,27 +1077,10 @@ groups:
       # Metrics: rediscluster_node_bus_messages_sent_total, rediscluster_bus_messages_expected_per_second.
       - alert: RedisClusterGossipRateHigh
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="gossip_rate_high"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="gossip_rate_high"})[40m:15s])) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="gossip_rate_high"}[64s])
+            or on (redis_cluster,redis_shard,redis_node) ALERTS{alertname="RedisClusterGossipRateHigh"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="gossip_rate_high"}[40m])) == 1
         labels: { check: gossip_rate_high }
         annotations: { summary: "High gossip rate: a node sends more cluster bus messages than a stable cluster needs.", <<: *shared }
-
-      # Condition: rediscluster_check_firing{check="migration_slow"} is 1 when the same slots have been open for longer than
-      # limits.migration_slow_seconds (default 5 minutes). A slot is open while it is being migrated from one primary (the source)
-      # to another primary (the target).
-      # The check also fires when no key of an open slot has moved for 75 seconds, as after an interrupted
-      # redis-cli --cluster reshard.
-      # Default limits: migration_idle_seconds 5m, migration_slow_seconds 5m.
-      # Hold: 0s, unless checks.migration_slow.hold is set.
-      # Metrics: rediscluster_migration_oldest_start_timestamp_seconds.
-      - alert: RedisClusterMigrationSlow
-        expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="migration_slow"}[40s])
-            or last_over_time((1*rediscluster_alert{check="migration_slow"} or 0*last_over_time(rediscluster_alert{check="migration_slow"}[10m])
-              and on (redis_cluster) rediscluster_alert{check="migration_slow"} == 0)[10m:15s])
-            or ALERTS{check="migration_slow"} and on (redis_cluster) ALERTS{check=~"migration_stalled"} unless on (redis_cluster) rediscluster_alert{check="migration_slow"} == 0) == 1
-        labels: { check: migration_slow }
-        annotations: { summary: "Slow slot migration: slots have been open for too long, or their keys have stopped moving.", <<: *shared }
 
       # Condition: rediscluster_check_firing{check="slots_imbalanced"} is 1. One primary owns more slots than the mean of all
       # primaries, by more than limits.slots_imbalance_ratio. The default is 0.2, which means 20 % above the mean. If the imbalance
@@ -1023,8 +1091,8 @@ groups:
       # Metrics: rediscluster_node_slots_owned.
       - alert: RedisClusterSlotsImbalanced
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="slots_imbalanced"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="slots_imbalanced"})[10m:15s])) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="slots_imbalanced"}[64s])
+            or on (redis_cluster,redis_shard,redis_node) ALERTS{alertname="RedisClusterSlotsImbalanced"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="slots_imbalanced"}[10m])) == 1
         labels: { check: slots_imbalanced }
         annotations: { summary: "Unbalanced slots: one primary owns many more slots than the others.", <<: *shared }
 
@@ -1040,8 +1108,8 @@ groups:
       # Metrics: rediscluster_node_memory_used_bytes, rediscluster_node_keys, rediscluster_node_requests_total.
       - alert: RedisClusterLoadImbalanced
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="load_imbalanced"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="load_imbalanced"})[10m:15s])) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="load_imbalanced"}[64s])
+            or on (redis_cluster,redis_shard,redis_node) ALERTS{alertname="RedisClusterLoadImbalanced"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="load_imbalanced"}[10m])) == 1
         labels: { check: load_imbalanced }
         annotations: { summary: "Unbalanced load: one shard will reach its capacity before the others.", <<: *shared }
 
@@ -1069,8 +1137,8 @@ groups:
       # Metrics: rediscluster_finding. Only the status page has the values.
       - alert: RedisClusterConfigRisky
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="config_risky"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="config_risky"})[20m:15s])) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="config_risky"}[64s])
+            or on (redis_cluster,redis_shard,redis_node) ALERTS{alertname="RedisClusterConfigRisky"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="config_risky"}[20m])) == 1
         labels: { check: config_risky }
         annotations: { summary: "Risky settings: a failure will cost more time or data than necessary.", <<: *shared }
 
@@ -1086,8 +1154,8 @@ groups:
       # Metrics: rediscluster_finding. Only the status page has the values.
       - alert: RedisClusterNodesDiffer
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="nodes_differ"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="nodes_differ"})[25m:15s])) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="nodes_differ"}[64s])
+            or on (redis_cluster,redis_shard,redis_node) ALERTS{alertname="RedisClusterNodesDiffer"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="nodes_differ"}[25m])) == 1
         labels: { check: nodes_differ }
         annotations: { summary: "Nodes differ in functions, modules, users or client settings: requests may fail after a failover.", <<: *shared }
 
@@ -1102,8 +1170,8 @@ groups:
       # Metrics: rediscluster_shard_domain_failures_survived.
       - alert: RedisClusterFailureDomainRisk
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="failure_domain_risk"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="failure_domain_risk"})[1h10m:15s])) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="failure_domain_risk"}[64s])
+            or on (redis_cluster,redis_shard,redis_node) ALERTS{alertname="RedisClusterFailureDomainRisk"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="failure_domain_risk"}[1h10m])) == 1
         labels: { check: failure_domain_risk }
         annotations: { summary: "Single point of failure: losing one host or zone would uncover slots or lose the quorum.", <<: *shared }
 
@@ -1115,29 +1183,10 @@ groups:
       # Metrics: rediscluster_voting_primaries.
       - alert: RedisClusterTooFewPrimaries
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="too_few_primaries"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="too_few_primaries"})[1h10m:15s])) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="too_few_primaries"}[64s])
+            or on (redis_cluster,redis_shard,redis_node) ALERTS{alertname="RedisClusterTooFewPrimaries"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="too_few_primaries"}[1h10m])) == 1
         labels: { check: too_few_primaries }
         annotations: { summary: "Too few voting primaries: if one fails, there may be no majority for a failover.", <<: *shared }
-
-      # Condition: A ghost is an entry in CLUSTER NODES for a node that no longer exists.
-      # rediscluster_check_firing{check="ghost_nodes"} is 1 for these entries:
-      # - an entry without an address (noaddr), or with an address at which another node replies
-      # - a failed primary without slots
-      # - a failed replica in whose place another replica has joined
-      # - a failed node that most other nodes have already forgotten
-      # - a handshake that never completes
-      # Default limits: failover_recent_seconds 15m.
-      # Hold: 1h, unless checks.ghost_nodes.hold is set.
-      # Metrics: rediscluster_node_known_nodes.
-      - alert: RedisClusterGhostNodes
-        expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="ghost_nodes"}[40s])
-            or last_over_time((1*rediscluster_alert{check="ghost_nodes"} or 0*last_over_time(rediscluster_alert{check="ghost_nodes"}[1h10m])
-              and on (redis_cluster) rediscluster_alert{check="ghost_nodes"} == 0)[1h10m:15s])
-            or ALERTS{check="ghost_nodes"} and on (redis_cluster) ALERTS{check=~"slots_uncovered|address_lost|node_failed"} unless on (redis_cluster) rediscluster_alert{check="ghost_nodes"} == 0) == 1
-        labels: { check: ghost_nodes }
-        annotations: { summary: "Ghost nodes: removed nodes are still in the node tables and may return with old data.", <<: *shared }
 
       # Condition: rediscluster_check_firing{check="lua_memory_high"} is 1 when the Lua scripts and functions of a node use more
       # memory than limits.lua_memory_bytes (default 5 MB).
@@ -1146,8 +1195,8 @@ groups:
       # Metrics: rediscluster_node_memory_script_engines_bytes, rediscluster_node_memory_scripts_bytes.
       - alert: RedisClusterLuaMemoryHigh
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="lua_memory_high"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="lua_memory_high"})[25m:15s])) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="lua_memory_high"}[64s])
+            or on (redis_cluster,redis_shard,redis_node) ALERTS{alertname="RedisClusterLuaMemoryHigh"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="lua_memory_high"}[25m])) == 1
         labels: { check: lua_memory_high }
         annotations: { summary: "High script memory: Lua scripts use memory that eviction cannot free.", <<: *shared }
 
@@ -1159,8 +1208,8 @@ groups:
       # Metrics: rediscluster_finding. Only the status page has the values.
       - alert: RedisClusterBigKeys
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="big_keys"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="big_keys"})[1h10m:15s])) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="big_keys"}[64s])
+            or on (redis_cluster,redis_shard,redis_node) ALERTS{alertname="RedisClusterBigKeys"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="big_keys"}[1h10m])) == 1
         labels: { check: big_keys }
         annotations: { summary: "Big keys: a node blocks while such a key is migrated or deleted.", <<: *shared }
 
@@ -1171,8 +1220,8 @@ groups:
       # Metrics: rediscluster_node_info.
       - alert: RedisClusterVersionsMixed
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="versions_mixed"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="versions_mixed"})[10m:15s])) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="versions_mixed"}[64s])
+            or on (redis_cluster,redis_shard,redis_node) ALERTS{alertname="RedisClusterVersionsMixed"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="versions_mixed"}[10m])) == 1
         labels: { check: versions_mixed }
         annotations: { summary: "Mixed versions: some commands work on some shards only, and a failover may break replication.", <<: *shared }
 
@@ -1187,13 +1236,12 @@ groups:
       - alert: RedisClusterFailoverHappened
         # First without planned work, then with it: the alert has the label planned only if no exporter reports anything else.
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="failover_happened"}[40s])
-              unless ignoring (redis_owner, redis_environment) last_over_time(rediscluster_alert_planned{check="failover_happened"}[40s]) == 1
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="failover_happened"}
-              unless ignoring (redis_owner, redis_environment) rediscluster_alert_planned{check="failover_happened"} == 1)[10m:15s])) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="failover_happened"}[64s])
+              unless ignoring (redis_owner, redis_environment) last_over_time(rediscluster_alert_planned{check="failover_happened"}[64s]) == 1
+            or on (redis_cluster,redis_shard,redis_node) ALERTS{alertname="RedisClusterFailoverHappened",planned=""} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="failover_happened"}[10m])) == 1
           or ignoring (planned) label_replace(
-            max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="failover_happened"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="failover_happened"})[10m:15s])) == 1,
+            max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="failover_happened"}[64s])
+            or on (redis_cluster,redis_shard,redis_node) ALERTS{alertname="RedisClusterFailoverHappened"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="failover_happened"}[10m])) == 1,
             "planned", "true", "check", ".*")
         labels: { check: failover_happened }
         annotations: { summary: "Failover: a replica took over the slots of its primary.", <<: *shared }
@@ -1206,8 +1254,8 @@ groups:
       # Metrics: rediscluster_node_clock_offset_seconds.
       - alert: RedisClusterClockSkew
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="clock_skew"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="clock_skew"})[20m:15s])) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="clock_skew"}[64s])
+            or on (redis_cluster,redis_shard,redis_node) ALERTS{alertname="RedisClusterClockSkew"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="clock_skew"}[20m])) == 1
         labels: { check: clock_skew }
         annotations: { summary: "Clock skew: keys may expire early or late after a failover.", <<: *shared }
 
@@ -1219,8 +1267,8 @@ groups:
       # Metrics: rediscluster_finding. Only the status page has the values.
       - alert: RedisClusterCertExpiring
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="cert_expiring"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="cert_expiring"})[1h10m:15s])) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="cert_expiring"}[64s])
+            or on (redis_cluster,redis_shard,redis_node) ALERTS{alertname="RedisClusterCertExpiring"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="cert_expiring"}[1h10m])) == 1
         labels: { check: cert_expiring }
         annotations: { summary: "Certificate expiring: new TLS connections will fail.", <<: *shared }
 
@@ -1233,8 +1281,8 @@ groups:
       # Metrics: rediscluster_node_slots_owned, rediscluster_node_connected_replicas.
       - alert: RedisClusterNodesMisplaced
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="nodes_misplaced"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="nodes_misplaced"})[1h10m:15s])) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="nodes_misplaced"}[64s])
+            or on (redis_cluster,redis_shard,redis_node) ALERTS{alertname="RedisClusterNodesMisplaced"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="nodes_misplaced"}[1h10m])) == 1
         labels: { check: nodes_misplaced }
         annotations: { summary: "Misplaced nodes: a primary has no slots, replicas are spread unevenly, or a removed node is back.", <<: *shared }
 
@@ -1251,8 +1299,8 @@ groups:
       # Metrics: rediscluster_node_full_in_seconds.
       - alert: RedisClusterFullWithinDays
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="full_within_days"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="full_within_days"})[1h10m:15s])) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="full_within_days"}[64s])
+            or on (redis_cluster,redis_shard,redis_node) ALERTS{alertname="RedisClusterFullWithinDays"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="full_within_days"}[1h10m])) == 1
         labels: { check: full_within_days }
         annotations: { summary: "Limit reached within days: memory, connections, CPU time or a replication buffer will not suffice.", <<: *shared }
 
@@ -1265,22 +1313,7 @@ groups:
       # Metrics: rediscluster_node_request_errors_total.
       - alert: RedisClusterClientErrors
         expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="client_errors"}[40s])
-            or last_over_time(max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (rediscluster_alert{check="client_errors"})[40m:15s])) == 1
+          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="client_errors"}[64s])
+            or on (redis_cluster,redis_shard,redis_node) ALERTS{alertname="RedisClusterClientErrors"} and on (redis_cluster,redis_shard,redis_node) last_over_time(rediscluster_alert{check="client_errors"}[40m])) == 1
         labels: { check: client_errors }
         annotations: { summary: "Client errors: some client keeps sending requests or logins that fail.", <<: *shared }
-
-      # Condition: rediscluster_check_firing{check="node_stalled"} is 1. A node had a stall: it served no client for longer than
-      # limits.node_response_seconds (default 1 s). A stall is reported for limits.stall_recent_seconds (default 15 minutes). The
-      # alert names the cause. node_slow reports repeated stalls, also shorter ones.
-      # Default limits: node_response_seconds 1s, stall_recent_seconds 15m.
-      # Hold: 0s, unless checks.node_stalled.hold is set.
-      # Metrics: rediscluster_node_response_seconds, rediscluster_node_stalls_total.
-      - alert: RedisClusterNodeStalled
-        expr: |
-          max by (redis_cluster,redis_owner,redis_environment,redis_shard,redis_node,check,priority,severity) (last_over_time(rediscluster_alert{check="node_stalled"}[40s])
-            or last_over_time((1*rediscluster_alert{check="node_stalled"} or 0*last_over_time(rediscluster_alert{check="node_stalled"}[10m])
-              and on (redis_cluster) rediscluster_alert{check="node_stalled"} == 0)[10m:15s])
-            or ALERTS{check="node_stalled"} and on (redis_cluster) ALERTS{check=~"slots_flapping|shard_overloaded"} unless on (redis_cluster) rediscluster_alert{check="node_stalled"} == 0) == 1
-        labels: { check: node_stalled }
-        annotations: { summary: "Stall: a node was blocked for seconds, and all its clients had to wait.", <<: *shared }

@@ -7,7 +7,7 @@ tests:
     external_url: http://prometheus:9090
     input_series:
       - { series: 'rediscluster_up{instance="rce-1:19121",job="j",redis_cluster="orders"}', values: '1+0x10 stale' }
-      - { series: 'rediscluster_alert{instance="rce-1:19121",job="j",redis_cluster="orders"}', values: '1+0x10 stale' }
+      - { series: 'rediscluster_alert{instance="rce-1:19121",job="j",redis_cluster="orders",check="cluster_unreachable"}', values: '1+0x10 stale' }
       - { series: 'up{instance="rce-1:19121",job="j"}', values: '1+0x10 0+0x40' }
     alert_rule_test:
       - { eval_time: 5m, alertname: RedisClusterExporterAbsent, exp_alerts: [] }
@@ -33,9 +33,9 @@ tests:
     external_url: http://prometheus:9090
     input_series:
       - { series: 'rediscluster_up{instance="rce-1:19121",job="j",redis_cluster="orders"}', values: '1+0x10 stale _x238 1+0x20' }
-      - { series: 'rediscluster_alert{instance="rce-1:19121",job="j",redis_cluster="orders"}', values: '1+0x10 stale _x238 1+0x20' }
+      - { series: 'rediscluster_alert{instance="rce-1:19121",job="j",redis_cluster="orders",check="cluster_unreachable"}', values: '1+0x10 stale _x238 1+0x20' }
       - { series: 'rediscluster_up{instance="rce-2:19121",job="j",redis_cluster="carts"}', values: '1+0x270' }
-      - { series: 'rediscluster_alert{instance="rce-2:19121",job="j",redis_cluster="carts"}', values: '1+0x270' }
+      - { series: 'rediscluster_alert{instance="rce-2:19121",job="j",redis_cluster="carts",check="cluster_unreachable"}', values: '1+0x270' }
       - { series: 'up{instance="rce-1:19121",job="j"}', values: '1+0x10 0+0x238 1+0x20' }
       - { series: 'up{instance="rce-2:19121",job="j"}', values: '1+0x270' }
     alert_rule_test:
@@ -70,9 +70,9 @@ tests:
     interval: 30s
     input_series:
       - { series: 'rediscluster_up{instance="rce-1:19121",job="j",redis_cluster="orders"}', values: '1+0x10 stale' }
-      - { series: 'rediscluster_alert{instance="rce-1:19121",job="j",redis_cluster="orders"}', values: '1+0x10 stale' }
+      - { series: 'rediscluster_alert{instance="rce-1:19121",job="j",redis_cluster="orders",check="cluster_unreachable"}', values: '1+0x10 stale' }
       - { series: 'rediscluster_up{instance="rce-2:19121",job="j",redis_cluster="carts"}', values: '1+0x10 stale _x139 1+0x50' }
-      - { series: 'rediscluster_alert{instance="rce-2:19121",job="j",redis_cluster="carts"}', values: '1+0x10 stale _x139 1+0x50' }
+      - { series: 'rediscluster_alert{instance="rce-2:19121",job="j",redis_cluster="carts",check="cluster_unreachable"}', values: '1+0x10 stale _x139 1+0x50' }
       - { series: 'up{instance="rce-1:19121",job="j"}', values: '1+0x10 0+0x190' }
       - { series: 'up{instance="rce-2:19121",job="j"}', values: '1+0x10 0+0x139 1+0x50' }
     promql_expr_test:
@@ -90,9 +90,9 @@ tests:
     external_url: http://prometheus:9090
     input_series:
       - { series: 'rediscluster_up{instance="rce-1:19121",job="j",redis_cluster="orders"}', values: '1+0x10 stale' }
-      - { series: 'rediscluster_alert{instance="rce-1:19121",job="j",redis_cluster="orders"}', values: '1+0x10 stale' }
+      - { series: 'rediscluster_alert{instance="rce-1:19121",job="j",redis_cluster="orders",check="cluster_unreachable"}', values: '1+0x10 stale' }
       - { series: 'rediscluster_up{instance="rce-2:19121",job="j",redis_cluster="orders"}', values: '1+0x60' }
-      - { series: 'rediscluster_alert{instance="rce-2:19121",job="j",redis_cluster="orders"}', values: '1+0x60' }
+      - { series: 'rediscluster_alert{instance="rce-2:19121",job="j",redis_cluster="orders",check="cluster_unreachable"}', values: '1+0x60' }
       - { series: 'up{instance="rce-1:19121",job="j"}', values: '1+0x10 0+0x50' }
       - { series: 'up{instance="rce-2:19121",job="j"}', values: '1+0x60' }
       - { series: 'up{instance="other:9100",job="k"}', values: '0+0x60' }
@@ -109,9 +109,9 @@ tests:
     interval: 30s
     input_series:
       - { series: 'rediscluster_up{instance="rce-1:19121",job="j",redis_cluster="orders"}', values: '1+0x10 stale' }
-      - { series: 'rediscluster_alert{instance="rce-1:19121",job="j",redis_cluster="orders"}', values: '1+0x10 stale' }
+      - { series: 'rediscluster_alert{instance="rce-1:19121",job="j",redis_cluster="orders",check="cluster_unreachable"}', values: '1+0x10 stale' }
       - { series: 'rediscluster_up{instance="rce-1:19121",job="j",redis_cluster="carts"}', values: '1+0x60' }
-      - { series: 'rediscluster_alert{instance="rce-1:19121",job="j",redis_cluster="carts"}', values: '1+0x60' }
+      - { series: 'rediscluster_alert{instance="rce-1:19121",job="j",redis_cluster="carts",check="cluster_unreachable"}', values: '1+0x60' }
       - { series: 'up{instance="rce-1:19121",job="j"}', values: '1+0x60' }
     promql_expr_test:
       - { expr: 'ALERTS', eval_time: 20m }
@@ -120,7 +120,7 @@ tests:
     interval: 15s
     input_series:
       - { series: 'rediscluster_up{instance="rce-1:19121",job="j",redis_cluster="orders"}', values: '1+0x20 stale _x3 1+0x40' }
-      - { series: 'rediscluster_alert{instance="rce-1:19121",job="j",redis_cluster="orders"}', values: '1+0x20 stale _x3 1+0x40' }
+      - { series: 'rediscluster_alert{instance="rce-1:19121",job="j",redis_cluster="orders",check="cluster_unreachable"}', values: '1+0x20 stale _x3 1+0x40' }
       - { series: 'up{instance="rce-1:19121",job="j"}', values: '1+0x20 0+0x4 1+0x40' }
     promql_expr_test:
       - { expr: 'count_over_time(ALERTS{alertstate="firing"}[15m])', eval_time: 15m }
@@ -131,11 +131,9 @@ tests:
   - name: an exporter stands still for one cluster
     interval: 30s
     input_series:
-      - { series: 'rediscluster_check_unknown{instance="rce-1:19121",redis_cluster="orders",check="cluster_unreachable"}', values: '0+0x20 1+0x10 stale 1+0x40' }
-      - { series: 'rediscluster_check_unknown{instance="rce-1:19121",redis_cluster="orders",check="split_brain"}', values: '0+0x20 1+0x10 stale 1+0x40' }
-      # Too few nodes reply.
-      - { series: 'rediscluster_check_unknown{instance="rce-1:19121",redis_cluster="carts",check="cluster_unreachable"}', values: '0+0x60' }
-      - { series: 'rediscluster_check_unknown{instance="rce-1:19121",redis_cluster="carts",check="split_brain"}', values: '1+0x60' }
+      - { series: 'rediscluster_view_rank{instance="rce-1:19121",redis_cluster="orders"}', values: '6+0x20 -1+0x10 stale -1+0x40' }
+      # No node replies.
+      - { series: 'rediscluster_view_rank{instance="rce-1:19121",redis_cluster="carts"}', values: '0+0x60' }
     alert_rule_test:
       - { eval_time: 12m, alertname: RedisClusterFrameStale, exp_alerts: [] }
       - eval_time: 16m
@@ -190,7 +188,7 @@ tests:
       - { series: 'up{instance="rce-1:19121",job="j"}', values: '1+0x30' }
       - { series: 'up{instance="rce-2:19121",job="j"}', values: '1+0x30' }
     alert_rule_test:
-      - { eval_time: 9m, alertname: RedisClusterNameNotUnique, exp_alerts: [] }
+      - { eval_time: 8m, alertname: RedisClusterNameNotUnique, exp_alerts: [] }
       - eval_time: 10m
         alertname: RedisClusterNameNotUnique
         exp_alerts:
@@ -216,7 +214,7 @@ tests:
           - exp_labels: { instance: 'rce-1:19121', job: j, priority: P3, severity: info }
             exp_annotations:
               summary: "Rare scrapes: with more than a minute between them, alerts fire late, and short ones are missed."
-              description: "rce-1:19121 was scraped 5 times in 10 minutes. First: set the scrape interval of this target to 5s, the time between polls."
+              description: "rce-1:19121 was scraped 5 times in 10 minutes. First: set the scrape interval of this target to 15s."
               runbook_url: http://prometheus:9090/targets
 
   - name: two exporters both without the cluster, and a cluster without trouble
@@ -304,9 +302,9 @@ tests:
       - { series: 'rediscluster_check_unknown{instance="old",redis_cluster="orders",check="c"}', values: '0x3 stale 0x10' }
       - { series: 'rediscluster_up{instance="old",redis_cluster="pair"}', values: '1x14' }
       - { series: 'rediscluster_up{instance="new",redis_cluster="pair"}', values: '1x14' }
-      - { series: 'rediscluster_alert{instance="new",redis_cluster="pair",check="c"}', values: '0x14' }
+      - { series: 'rediscluster_alert{instance="new",redis_cluster="pair",check="cluster_unreachable"}', values: '0x14' }
       - { series: 'rediscluster_up{instance="new",redis_cluster="stopped"}', values: '1x14' }
-      - { series: 'rediscluster_check_unknown{instance="new",redis_cluster="stopped",check="c"}', values: '1x14' }
+      - { series: 'rediscluster_view_rank{instance="new",redis_cluster="stopped"}', values: '-1x14' }
     alert_rule_test:
       - { eval_time: 2m30s, alertname: RedisClusterExporterOutdated, exp_alerts: [] }
       - eval_time: 3m
@@ -326,7 +324,7 @@ tests:
       - { series: 'rediscluster_poll_timestamp_seconds{instance="0.2",redis_cluster="orders"}', values: '0+30x4 120x20' }
       - { series: 'rediscluster_check_unknown{instance="0.2",redis_cluster="orders",check="c"}', values: '0x4 1x20' }
       - { series: 'rediscluster_poll_timestamp_seconds{instance="new",redis_cluster="orders"}', values: '0x24' }
-      - { series: 'rediscluster_alert{instance="new",redis_cluster="orders",check="c"}', values: '0x24' }
+      - { series: 'rediscluster_view_rank{instance="new",redis_cluster="orders"}', values: '6x24' }
     promql_expr_test:
       - expr: count by (instance) (ALERTS{alertname="RedisClusterFrameStale",alertstate="firing"})
         eval_time: 8m

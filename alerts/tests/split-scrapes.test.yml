@@ -11,8 +11,8 @@ tests:
       - { series: 'up{instance="rce-2:19121",job="j-other"}', values: '1+0x10 0+0x69' }
       - { series: 'rediscluster_up{instance="rce-1:19121",job="j",redis_cluster="orders"}', values: '1+0x80' }
       - { series: 'rediscluster_up{instance="rce-2:19121",job="j",redis_cluster="orders"}', values: '1+0x80' }
-      - { series: 'rediscluster_alert{instance="rce-1:19121",job="j",redis_cluster="orders"}', values: '0+0x80' }
-      - { series: 'rediscluster_alert{instance="rce-2:19121",job="j",redis_cluster="orders"}', values: '0+0x80' }
+      - { series: 'rediscluster_alert{instance="rce-1:19121",job="j",redis_cluster="orders",check="cluster_unreachable"}', values: '0+0x80' }
+      - { series: 'rediscluster_alert{instance="rce-2:19121",job="j",redis_cluster="orders",check="cluster_unreachable"}', values: '0+0x80' }
       - { series: 'rediscluster_node_info{instance="rce-1:19121",job="j",redis_cluster="orders",node_id="a"}', values: '1+0x80' }
       - { series: 'rediscluster_node_info{instance="rce-2:19121",job="j",redis_cluster="orders",node_id="a"}', values: '1+0x80' }
     promql_expr_test:

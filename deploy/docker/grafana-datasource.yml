@@ -10,4 +10,4 @@ datasources:
     jsonData:
       httpMethod: POST
       # The scrape_interval of that Prometheus: rates are taken over four of it.
-      timeInterval: 5s
+      timeInterval: 15s

@@ -13,8 +13,8 @@ alerting:
 
 scrape_configs:
   - job_name: redis-cluster
-    # As often as the exporter polls.
-    scrape_interval: 5s
+    # A longer interval delays alerts.
+    scrape_interval: 15s
     static_configs:
       - targets: ["exporter:19121"]
         # Where a browser on this machine reaches the exporter.

@@ -15,7 +15,7 @@ alerting:
 
 scrape_configs:
   - job_name: redis-cluster
-    scrape_interval: 5s
+    scrape_interval: 15s
     http_sd_configs:
       - url: http://localhost:19121/api/v1/sd
         refresh_interval: 30s

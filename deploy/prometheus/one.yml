@@ -16,8 +16,8 @@ alerting:
 
 scrape_configs:
   - job_name: redis-cluster
-    # The time between polls. With a longer interval, alerts fire later.
-    scrape_interval: 5s
+    # A longer interval delays alerts.
+    scrape_interval: 15s
     static_configs:
       - targets: ["localhost:19121"]
         # Links in alerts lead to the target, or to this address:

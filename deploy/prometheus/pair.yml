@@ -21,6 +21,6 @@ alerting:
 
 scrape_configs:
   - job_name: redis-cluster
-    scrape_interval: 5s
+    scrape_interval: 15s
     static_configs:
       - targets: ["exporter-1:19121", "exporter-2:19121"]

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use itertools::Itertools;
 
 use super::annotations::{format_shared_annotations, format_unreachable_annotations};
-use super::expressions::format_expression;
+use super::expressions::{format_expression, has_inhibition};
 use rce_cluster::model::check_limits::{Expect, Limits};
 use rce_cluster::model::finding::Severity;
 use rce_cluster::model::units;
@@ -23,15 +23,16 @@ const FILE_HEADER: &str = "\
 #   rediscluster_alert   1: the problem has lasted for the hold of its check.   0: it is over, or there is none.
 #                        Absent: the hold is running, or the result is unknown.
 #
-# The lines of an expression:
+# An alert fires if it is due for any exporter. While no exporter decides, it goes on for ten minutes, or longer if its hold is long.
+# So it survives failed scrapes and restarts. The rule reads from ALERTS whether its alert fires.
 #
-#   1. The alert fires if it is due for any exporter,
-#   2. or if it was due when that exporter last decided. So it survives failed scrapes and restarts.
-#   3. For causes and their symptoms: a decision that is no longer reported ends with any 0 of the check. A P1 waits for a minute.
-#   4. For symptoms: the alert does not expire while a cause fires, because Alertmanager would drop its end.
+#   - For causes and their symptoms: an alert that no exporter reports any more ends with any 0 of the check. A P1 waits for a minute.
+#   - For symptoms: the alert does not expire while a cause fires, because Alertmanager would drop its end.
+#   - A P1 finds the last decision with a subquery instead, so that it also survives a restart if the ruler does not store ALERTS.
 #
 # Five alerts need more, and have a comment on that.
 #
+# If you raise the priority of a check, set the interval of its group to 15s. `export` and the Helm chart do that for you.
 # Causes stand before their symptoms, because vmalert sends alerts in the order of the file.
 # Two alerts define the annotations that the others share. They copy the exporter's own text from rediscluster_alert_text.
 # Links lead to the address that Prometheus scrapes, or to the label `exporter_url` of the target.
@@ -41,18 +42,42 @@ groups:
 /// Maximum number of rules in one group. It is the default limit of Mimir.
 const MAX_RULES_PER_GROUP: usize = 20;
 
+/// The rules that are evaluated at one interval.
+struct RuleGroup {
+    name: &'static str,
+    interval: &'static str,
+    has_check: fn(&Check) -> bool,
+}
+
+/// Each group is evaluated as rarely as its alerts allow.
+const GROUPS: [RuleGroup; 4] = [
+    RuleGroup { name: "p1", interval: "15s", has_check: |check| check.severity == Severity::P1 },
+    // The `group_wait` of a P2 must cover an interval. Otherwise one failure would send two notifications, or a symptom before its cause.
+    RuleGroup { name: "p2", interval: "20s", has_check: |check| check.severity == Severity::P2 },
+    // A symptom must end before its cause, which the exporter ends 30 s later.
+    RuleGroup {
+        name: "p3-symptoms",
+        interval: "30s",
+        has_check: |check| check.severity == Severity::P3 && has_inhibition(check),
+    },
+    // An alert is due for at least a minute, so a longer interval could miss it.
+    RuleGroup {
+        name: "p3",
+        interval: "1m",
+        has_check: |check| check.severity == Severity::P3 && !has_inhibition(check),
+    },
+];
+
 /// The alert rules of all checks: `alerts/health.rules.yml`.
 pub(crate) fn generate_health_rules() -> String {
     let mut text = FILE_HEADER.to_owned();
     let mut anchors = BTreeSet::new();
 
-    for severity in Severity::ALL {
-        let checks = list_causes_first().iter().filter(|check| check.severity == severity).collect_vec();
+    for RuleGroup { name, interval, has_check } in GROUPS {
+        let checks = list_causes_first().iter().filter(|check| has_check(check)).collect_vec();
         for (index, group) in checks.chunks(MAX_RULES_PER_GROUP).enumerate() {
             let part = if index == 0 { String::new() } else { format!("-part{}", index + 1) };
-            let interval = if severity == Severity::P1 { "    interval: 15s\n" } else { "" };
-            let priority = severity.as_str().to_lowercase();
-            text += &format!("  - name: redis-cluster-{priority}{part}\n{interval}    rules:\n");
+            text += &format!("  - name: redis-cluster-{name}{part}\n    interval: {interval}\n    rules:\n");
 
             for check in group {
                 let annotations = format_annotations(check, &mut anchors);

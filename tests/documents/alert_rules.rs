@@ -16,6 +16,8 @@ use std::process::Command;
 use std::sync::LazyLock;
 
 use common::real_servers::available;
+use rce_cluster::model::finding::Severity;
+use rce_cluster::model::units::parse_duration;
 use rce_diagnosis::checks::{CHECKS, Check};
 use rce_output::generators::{self, alert_name};
 use serde_json::Value;
@@ -154,10 +156,41 @@ fn comment_of_each_rule_has_condition_limits_hold_and_existing_metrics() {
 fn rules_need_nothing_that_some_rulers_lack() {
     for group in groups() {
         assert!(list(group, "rules").len() <= 20, "{}", group["name"]);
-        assert_eq!(group["interval"].as_str(), (group["name"] == "redis-cluster-p1").then_some("15s"));
         for word in ["\"record\"", "keep_firing_for", "sortByLabel"] {
             assert!(!group.to_string().contains(word), "{}: {word}", group["name"]);
         }
+    }
+}
+
+#[test]
+fn only_rules_of_a_p1_have_a_subquery_and_ordinary_rules_have_two_lines() {
+    let mut ordinary = 0;
+    for check in CHECKS.into_iter().filter(|check| check.severity != Severity::P1) {
+        let alert = alerts().into_iter().find(|alert| alert["alert"] == alert_name(check)).unwrap();
+        let expression = alert["expr"].as_str().unwrap();
+        assert!(!expression.contains(':'), "{expression}");
+
+        let has_inhibition =
+            CHECKS.into_iter().any(|other| check.can_inhibit(other) || other.can_inhibit(check));
+        if !has_inhibition && !check.alerting.reports_planned_work {
+            assert_eq!(expression.lines().count(), 2, "{expression}");
+            ordinary += 1;
+        }
+    }
+    assert!(ordinary > 20, "{ordinary}");
+}
+
+/// Alerts that become due together can arrive in two evaluations, and a cause can arrive one evaluation after its symptom.
+#[test]
+fn notification_of_a_p2_waits_for_the_next_evaluation() {
+    let parse = |value: &Value| parse_duration(value.as_str().unwrap()).unwrap();
+    let example = yaml(&root().join("alerts/alertmanager.example.yml"));
+    let routes = list(&example["route"], "routes");
+    let route = routes.iter().find(|route| route["matchers"][0] == "priority=\"P2\"").unwrap();
+
+    for name in ["redis-cluster-p1", "redis-cluster-p2", "redis-cluster-p2-part2", "redis-cluster-exporter"] {
+        let group = groups().iter().find(|group| group["name"] == name).unwrap();
+        assert!(parse(&group["interval"]) < parse(&route["group_wait"]), "{name}");
     }
 }
 

@@ -92,9 +92,8 @@ serviceMonitor:
   enabled: false
   # Labels for the ServiceMonitor. Set the labels by which your Prometheus selects ServiceMonitors.
   labels: {}
-  # The time between scrapes. Keep it equal to the interval at which the exporter queries the nodes, which is 5s by default. A
-  # longer time delays urgent alerts.
-  interval: 5s
+  # The time between scrapes. If it is empty, it is 15s, or 5s with `scrape: split`. A longer time delays urgent alerts.
+  interval: ""
   # Relabeling rules for the scrape target.
   relabelings: []
   # Relabeling rules for the scraped metrics.
@@ -111,8 +110,8 @@ scrapeConfig:
   enabled: false
   # Labels for the ScrapeConfig. Set the labels by which your Prometheus selects ScrapeConfigs.
   labels: {}
-  # Time between scrapes.
-  interval: 5s
+  # The time between scrapes. If it is empty, it is 15s, or 5s with `scrape: split`.
+  interval: ""
   # The TLS settings with which Prometheus scrapes the exporter, such as `ca`. Set them if `web.tls` is true.
   tlsConfig: {}
   # The user name and password with which Prometheus logs in to the exporter. Give both as references to keys of a Secret.

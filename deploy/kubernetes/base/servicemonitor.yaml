@@ -5,8 +5,8 @@ metadata:
 spec:
   endpoints:
     - port: http
-      # The poll interval of the exporter, so that alerts of priority P1 are not delayed.
-      interval: 5s
+      # A longer interval delays alerts.
+      interval: 15s
       # The address of the status page for links in alerts and dashboards, if people reach it at another one:
       # relabelings:
       #   - { targetLabel: exporter_url, replacement: "https://redis.example.com" }

@@ -8,7 +8,7 @@ metadata:
     app.kubernetes.io/name: redis-cluster-exporter
 spec:
   jobName: redis-cluster
-  scrapeInterval: 5s
+  scrapeInterval: 15s
   httpSDConfigs:
     - url: http://redis-cluster-exporter-0.redis-cluster-exporter-shards:19121/api/v1/sd
       refreshInterval: 30s

@@ -52,12 +52,12 @@ impl Export {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Scrape {
-    /// All series every 5 s
+    /// All series every 15 s
     #[default]
     All,
     /// The series that the alert rules read every 5 s, and the others every 30 s
     Split,
-    /// Only the series that the alert rules read; most panels of the dashboards stay empty
+    /// Only the series that the alert rules read, every 15 s; most panels of the dashboards stay empty
     Rules,
 }
 

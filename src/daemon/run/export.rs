@@ -4,6 +4,7 @@ mod directory;
 mod earlier_options;
 mod options;
 mod report;
+mod rule_intervals;
 mod scrape_jobs;
 
 use anyhow::Context;
@@ -21,6 +22,7 @@ use rce_output::generators::{
     configure_alertmanager, notification_templates,
 };
 use rce_polling::config::{self, Config, Poll, Sources, Web};
+use rule_intervals::adapt_alert_intervals;
 use scrape_jobs::{adapt_jobs, adapt_recording_intervals};
 
 /// The file name of the Prometheus configuration, into which the address of the exporter is inserted.
@@ -81,7 +83,11 @@ pub fn export(
                 configure_alertmanager(receivers, &secrets, grafana.is_some())
             }
             _ if name.starts_with("rules/") => {
-                grafana.map_or_else(|| text.to_owned(), |url| add_dashboard_links(text, url))
+                let rules = adapt_alert_intervals(text, config);
+                match grafana {
+                    Some(url) => add_dashboard_links(&rules, url),
+                    None => rules,
+                }
             }
             _ => text.to_owned(),
         };

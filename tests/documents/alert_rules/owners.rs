@@ -24,9 +24,14 @@ const OF_ALL_CHECKS: &[Case] = &[
 ];
 
 #[rustfmt::skip]
-const OF_ORDINARY_CHECKS: Case =
+const OF_P1: Case =
     ("a restart without a state file changes the owner", &["alert a/x 11-", "alert a/y ----110"],
         &[(3, "x"), (4, "x y"), (5, "x y"), (6, ""), (12, "")]);
+
+#[rustfmt::skip]
+const OF_P2: Case =
+    ("a restart without a state file changes the owner, and a scrape fails", &["alert a/x 11-", "alert a/y ----1-10"],
+        &[(3, "x"), (4, "y"), (5, "y"), (6, "y"), (7, ""), (12, "")]);
 
 #[rustfmt::skip]
 const OF_UNREACHABLE: &[Case] = &[
@@ -49,11 +54,14 @@ const OF_UNREACHABLE: &[Case] = &[
 const OF_PROMETHEUS: &[(&str, Case)] = &[
     ("NotWatched", ("exporters disagreed", &["up a/x 11-", "up b/y 11-"], &[(8, "x y")])),
     ("NotWatched", ("the owner had changed", &["up a/x 11-", "up a/y --11-"], &[(3, ""), (8, "y")])),
+    ("NotWatched", ("the former owner does not return", &["up a/x 11-", "up a/y --11-"], &[(17, "y")])),
     ("ExporterOutdated", ("both are old", &["up a/x 1", "up b/y 1"], &[(5, "x y")])),
     ("ExporterOutdated", ("it is blind during a long hold", &["up a/x 0", "view_rank a/ 0"], &[(5, "")])),
+    ("ExporterOutdated", ("the check that stands for all is disabled", &["up a/x 1", "view_rank a/ 1"], &[(5, "")])),
+    ("ExporterOutdated", ("the decisions are dropped", &["up a/x 1", "view_rank a/ 1", "check_unknown a/ 0"], &[(5, "x")])),
     ("ExportersDisagree", ("one is cut off", &["up a/x 1", "up b/y 0"], &[(5, "x y")])),
-    ("ExportersDisagree", ("only a stale result has reached it", &["up a/x 1", "check_unknown a/ 1", "up b/x 0"], &[(5, "")])),
-    ("FrameStale", ("one of two has stopped", &["up a/x 1", "up b/y 1", "check_unknown a/ 1"], &[(5, "x")])),
+    ("ExportersDisagree", ("only a stale result has reached it", &["up a/x 1", "view_rank a/ N", "up b/x 0"], &[(5, "")])),
+    ("FrameStale", ("one of two has stopped", &["up a/x 1", "up b/y 1", "view_rank a/ N"], &[(5, "x")])),
     ("FindingsDropped", ("both drop findings", &["up a/x 1", "up b/y 1", "findings_dropped a/ 1"], &[(8, "x y")])),
 ];
 
@@ -74,6 +82,9 @@ impl PromtoolTest {
             let mut labels = format!("{cluster},instance={exporter:?}{}", format_owner(owner));
             if metric == "alert" {
                 labels += &format!(",check={check:?}");
+            }
+            if metric == "check_unknown" {
+                labels += ",check=\"cluster_unreachable\"";
             }
 
             let series = format!("rediscluster_{metric}{{{labels}}}");
@@ -135,10 +146,9 @@ fn alerts_have_the_labels_that_exporters_report_now() {
             test.add_case(alert, check, case);
         }
     }
-    let [ordinary @ .., (unreachable_alert, unreachable_check)] = checks;
-    for (alert, check) in ordinary {
-        test.add_case(alert, check, &OF_ORDINARY_CHECKS);
-    }
+    let [(p1_alert, p1_check), (p2_alert, p2_check), (unreachable_alert, unreachable_check)] = checks;
+    test.add_case(p1_alert, p1_check, &OF_P1);
+    test.add_case(p2_alert, p2_check, &OF_P2);
     for case in OF_UNREACHABLE {
         test.add_case(unreachable_alert, unreachable_check, case);
     }

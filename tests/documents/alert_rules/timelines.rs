@@ -1,11 +1,13 @@
 //! What the rules make of restarts, failed scrapes and pairs of exporters, at several intervals of scrapes and evaluations.
 //!
-//! A timeline has one character for each minute; the last one goes on. Of a series: a digit is its value, `-` is absent,
+//! A timeline has one character for each minute; the last one goes on. Of a series: a digit is its value, `N` is -1, `-` is absent,
 //! and `!` is one failed scrape followed by the value of before. Of an alert: `F` fires at every evaluation, `.` at none, and
 //! `?` depends on the interval. `P` is a `1` of an exporter that also reports the alert as planned.
 
 use std::fs;
 
+use rce_cluster::model::finding::Severity;
+use rce_diagnosis::checks::find_check;
 use serde_json::{Value, json};
 
 use super::{alerts, installed_program, run};
@@ -17,14 +19,28 @@ const MINUTES: usize = 18;
 /// `rediscluster_alert`. The source `planned` is the alert with that label,
 /// and `old` is an exporter without `rediscluster_alert_planned`. `finding` and `up` are these metrics of `b`, `memory` is its
 /// finding of `memory_exhaustion`, and `related` is the alert with the label `related_check`. `alias` is the metric by which `a`
-/// tells that others call this shard `x`.
+/// tells that others call this shard `x`. `foreign` is a pending alert of a user's own rule for the check.
 type Case = (&'static str, &'static [&'static str], &'static [&'static str]);
 
-const ORDINARY: &[&str] = &["slots_uncovered", "node_failed", "failover_happened"];
+/// One check for each form of an expression.
+const ORDINARY: &[&str] = &[
+    "slots_uncovered",
+    "node_failed",
+    "failover_happened",
+    "replication_lag",
+    "migration_stalled",
+    "keys_flushed",
+];
 /// Their alerts also end with the 0 of an exporter that has never reported them.
-const STATES: &[&str] =
-    &["slots_uncovered", "node_failed", "commands_refused", "split_brain", "replication_lag"];
-const EVENTS: &[&str] = &["failover_happened", "data_lost"];
+const STATES: &[&str] = &[
+    "slots_uncovered",
+    "node_failed",
+    "commands_refused",
+    "split_brain",
+    "replication_lag",
+    "migration_stalled",
+];
+const EVENTS: &[&str] = &["failover_happened", "data_lost", "keys_flushed"];
 const DEAD_SHARDS: &[&str] = &["slots_uncovered", "node_failed"];
 const FAILOVER: &[&str] = &["failover_happened"];
 const UNREACHABLE: &[&str] = &["cluster_unreachable"];
@@ -77,6 +93,16 @@ const CASES: &[Case] = &[
         "alert/s FFFFFFFFFFFFFFFF.",
         "alert/x .",
         "alert/t .....F."]),
+    ("the exporter that has another name for a dead shard restarts much later", DEAD_SHARDS, &[
+        "a/s     1-",
+        "alias/s 2-",
+        "b/x     --11111111111--10",
+        "alert/s FFFFFFFFFFFFFFFF.",
+        "alert/x ."]),
+    ("the alert of another rule starts no alert", ORDINARY, &[
+        "a       0-",
+        "foreign -1",
+        "alert   ."]),
     ("the exporters of a pair have different names for a dead shard", DEAD_SHARDS, &[
         "a/s     11110",
         "alias/s 222-",
@@ -219,6 +245,7 @@ pub(super) fn format_samples(timeline: &str, per_minute: usize) -> String {
         value = match minute {
             '0' => "0",
             '2' => "2",
+            'N' => "-1",
             '1' | 'P' => "1",
             '!' => value,
             _ => "stale",
@@ -232,6 +259,7 @@ pub(super) fn format_samples(timeline: &str, per_minute: usize) -> String {
 /// One test for all cases, each of which is a cluster: evaluations are what takes time.
 #[derive(Default)]
 struct PromtoolTest {
+    evaluations_per_minute: usize,
     series: Vec<Value>,
     expectations: Vec<Value>,
 }
@@ -240,24 +268,28 @@ impl PromtoolTest {
     fn add_row(&mut self, cluster: &str, check: &str, row: &str, per_minute: usize) {
         let (source, timeline) = row.split_once(' ').unwrap();
         let (source, shard) = source.split_once('/').unwrap_or((source, ""));
+        // A node has the same label under the alias of its shard.
+        let node = if check == "node_failed" { shard.replace('x', "s") } else { String::new() };
+        let node = if node.is_empty() { node } else { format!(",redis_node={node:?}") };
         let shard = if shard.is_empty() { String::new() } else { format!(",redis_shard={shard:?}") };
-        let place = format!("redis_cluster={cluster:?},check={check:?}{shard}");
+        let place = format!("redis_cluster={cluster:?},check={check:?}{shard}{node}");
         let instance = format!("instance=\"{source}, {cluster}\"");
         let of_b = format!("instance=\"b, {cluster}\",redis_cluster={cluster:?}");
 
         let names = match source {
-            "alert" => return self.expect(&format!("{place},planned=\"\""), timeline.trim(), per_minute),
+            "alert" => return self.expect(&format!("{place},planned=\"\""), timeline.trim()),
             "planned" => {
-                return self.expect(&format!("{place},planned=\"true\""), timeline.trim(), per_minute);
+                return self.expect(&format!("{place},planned=\"true\""), timeline.trim());
             }
             "related" => {
-                return self.expect(&format!("{place},related_check!=\"\""), timeline.trim(), per_minute);
+                return self.expect(&format!("{place},related_check!=\"\""), timeline.trim());
             }
             "finding" => vec![format!("rediscluster_finding{{{of_b},check={check:?}{shard}}}")],
             "memory" => vec![format!("rediscluster_finding{{{of_b},check=\"memory_exhaustion\"{shard}}}")],
             "alias" => vec![format!(
                 "rediscluster_shard_alias_timestamp_seconds{{redis_cluster={cluster:?},alias=\"x\"{shard}}}"
             )],
+            "foreign" => vec![format!("ALERTS{{alertname=\"Own\",alertstate=\"pending\",{place}}}")],
             "up" => vec![format!("rediscluster_up{{{of_b}}}")],
             "a" | "b" | "old" => vec![format!("rediscluster_alert{{{instance},{place}}}")],
             _ => panic!("unknown source {source}"),
@@ -273,22 +305,27 @@ impl PromtoolTest {
         }
     }
 
-    fn expect(&mut self, place: &str, timeline: &str, per_minute: usize) {
+    fn expect(&mut self, place: &str, timeline: &str) {
         for (minute, state) in minutes(timeline).enumerate().filter(|(_, state)| *state != '?') {
             self.expectations.push(json!({
                 "expr": format!("sum(count_over_time(ALERTS{{alertstate=\"firing\",{place}}}[59s])) or vector(0)"),
                 "eval_time": format!("{minute}m58s"),
-                "exp_samples": [{ "labels": "{}", "value": if state == 'F' { per_minute } else { 0 } }],
+                "exp_samples": [{ "labels": "{}", "value": if state == 'F' { self.evaluations_per_minute } else { 0 } }],
             }));
         }
     }
 }
 
-#[test]
-fn alerts_follow_the_decisions_at_intervals_of_5_15_and_60_seconds() {
+/// The seconds between scrapes and between evaluations, and whether the ruler stores the series `ALERTS`.
+struct Ruler {
+    scrape: usize,
+    evaluation: usize,
+    stores_alerts: bool,
+}
+
+fn assert_timelines(Ruler { scrape, evaluation, stores_alerts }: Ruler) {
     let Some(promtool) = installed_program("RCE_PROMTOOL", "promtool") else { return };
 
-    let directory = tempfile::tempdir().unwrap();
     let mut rules = alerts();
     rules.retain(|rule| CASES.iter().flat_map(|case| case.1).any(|check| rule["labels"]["check"] == *check));
     // Texts have tests of their own.
@@ -296,30 +333,49 @@ fn alerts_follow_the_decisions_at_intervals_of_5_15_and_60_seconds() {
         rule["annotations"] = json!({});
     }
     let rules = json!({ "groups": [{ "name": "health", "rules": rules }] }).to_string();
+    let rules = if stores_alerts { rules } else { rules.replace("ALERTS", "no_series") };
 
-    // Some rulers do not store the series ALERTS.
-    for (seconds, alerts) in [(5, "ALERTS"), (15, "ALERTS"), (60, "ALERTS"), (60, "no_series")] {
-        fs::write(directory.path().join("rules.json"), rules.replace("ALERTS", alerts)).unwrap();
+    let mut cases = CASES.to_vec();
+    if scrape < 60 {
+        cases.push(WITH_FREQUENT_SCRAPES);
+    }
 
-        let mut cases = CASES.to_vec();
-        if seconds < 60 {
-            cases.push(WITH_FREQUENT_SCRAPES);
-        }
-
-        let mut test = PromtoolTest::default();
-        for (name, checks, rows) in cases {
-            for check in checks {
-                for row in rows {
-                    test.add_row(&format!("{name} ({check})"), check, row, 60 / seconds);
-                }
+    let mut test = PromtoolTest { evaluations_per_minute: 60 / evaluation, ..PromtoolTest::default() };
+    for (name, checks, rows) in cases {
+        for check in checks {
+            let is_p1 = find_check(check).unwrap().severity == Severity::P1;
+            if !stores_alerts && !is_p1 {
+                continue;
+            }
+            for row in rows {
+                test.add_row(&format!("{name} ({check})"), check, row, 60 / scrape);
             }
         }
-
-        let interval = format!("{seconds}s");
-        let test = json!({ "interval": interval, "input_series": test.series, "promql_expr_test": test.expectations });
-        let text = json!({ "rule_files": ["rules.json"], "evaluation_interval": interval, "tests": [test] });
-        let file = directory.path().join(format!("every-{interval}.json"));
-        fs::write(&file, text.to_string()).unwrap();
-        run(&promtool, &["test", "rules"], &[file]);
     }
+
+    let test = json!({ "interval": format!("{scrape}s"), "input_series": test.series, "promql_expr_test": test.expectations });
+    let text = json!({ "rule_files": ["rules.json"], "evaluation_interval": format!("{evaluation}s"), "tests": [test] });
+
+    let directory = tempfile::tempdir().unwrap();
+    let file = directory.path().join("test.json");
+    fs::write(directory.path().join("rules.json"), rules).unwrap();
+    fs::write(&file, text.to_string()).unwrap();
+    run(&promtool, &["test", "rules"], &[file]);
+}
+
+#[test]
+fn alerts_follow_the_decisions_at_intervals_of_5_15_and_60_seconds() {
+    for seconds in [5, 15, 60] {
+        assert_timelines(Ruler { scrape: seconds, evaluation: seconds, stores_alerts: true });
+    }
+}
+
+#[test]
+fn alerts_follow_the_decisions_if_scrapes_are_rarer_than_evaluations() {
+    assert_timelines(Ruler { scrape: 60, evaluation: 15, stores_alerts: true });
+}
+
+#[test]
+fn p1_alerts_follow_the_decisions_on_a_ruler_that_does_not_store_its_alerts() {
+    assert_timelines(Ruler { scrape: 60, evaluation: 60, stores_alerts: false });
 }

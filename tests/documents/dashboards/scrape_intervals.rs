@@ -1,4 +1,4 @@
-//! Every query of the dashboards and of the documents has a result with scrapes every 5, 30 and 60 seconds. promtool gets the recorded
+//! Every query of the dashboards and of the documents has a result with scrapes every 5, 15, 30 and 60 seconds. promtool gets the recorded
 //! scrapes of a real exporter, one for each minute.
 
 use std::collections::BTreeMap;
@@ -112,7 +112,7 @@ pub(super) fn assert_all_have_data(scrapes: &[String], queries: &[(String, Strin
         );
     }
 
-    for seconds in [5, 30, 60] {
+    for seconds in [5, 15, 30, 60] {
         run_cases(&format!("{seconds}s"), &build_input(scrapes, 60 / seconds), &cases);
     }
 }

@@ -1,4 +1,4 @@
-//! The value `scrape` of the Helm chart: which series Prometheus scrapes, and how often.
+//! The value `scrape` of the Helm chart: which series Prometheus scrapes, and how often. Also how often it evaluates the rules.
 
 use serde_json::{Value, json};
 
@@ -48,12 +48,33 @@ fn jobs_differ_from_the_default_only_in_set_interval_and_name() {
 
     let mut wanted = Vec::new();
     for (job, interval) in [(endpoint, "interval"), (config, "scrapeInterval")] {
+        assert_eq!(job[interval], "15s");
+        let mut rules = with_set(job, "rules");
+        rules[interval] = json!("5s");
+
         let mut other = with_set(job, "other");
         other[interval] = json!("30s");
         other["relabelings"].as_array_mut().unwrap().push(add.clone());
         other["metricRelabelings"].as_array_mut().unwrap().insert(0, remove.clone());
-        wanted.push(vec![with_set(job, "rules"), other]);
+        wanted.push(vec![rules, other]);
     }
 
     assert_eq!(render_jobs(&helm, "split").to_vec(), wanted);
+}
+
+#[test]
+fn group_of_a_raised_check_is_evaluated_as_often_as_a_p1() {
+    let Some(helm) = helm() else { return };
+    let find_interval = |setting: &str| {
+        let objects = parse_objects(&render(&helm, CHART, &["--set=prometheusRule.enabled=true", setting]));
+        let groups = list(&find(&objects, "PrometheusRule")["spec"]["groups"]);
+        let group = groups.iter().find(|group| group["name"] == "redis-cluster-p3").unwrap();
+        group["interval"].clone()
+    };
+
+    assert_eq!(find_interval("--set=config.defaults.checks.cert_expiring.hold=1m"), "1m");
+    assert_eq!(find_interval("--set=config.defaults.checks.node_failed.severity=P1"), "1m");
+    assert_eq!(find_interval("--set=config.defaults.checks.cert_expiring.severity=P1"), "15s");
+    let of_cluster = r#"[{"name": "a", "seeds": ["a:1"], "checks": {"big_keys": {"severity": "P2"}}}]"#;
+    assert_eq!(find_interval(&format!("--set-json=config.clusters={of_cluster}")), "15s");
 }

@@ -30,10 +30,10 @@ fn each_choice_writes_its_jobs_and_is_remembered() {
     let dir = dir.path();
     let target = "localhost:7";
     for (flag, jobs, recorded_every) in [
-        ("--web.listen-address :7", json!([[null, "5s", target]]), "15s"),
+        ("--web.listen-address :7", json!([[null, "15s", target]]), "15s"),
         ("--scrape split", json!([["rules", "5s", target], ["other", "30s", target]]), "30s"),
-        ("--scrape rules", json!([["rules", "5s", target]]), "15s"),
-        ("--scrape all", json!([[null, "5s", target]]), "15s"),
+        ("--scrape rules", json!([["rules", "15s", target]]), "15s"),
+        ("--scrape all", json!([[null, "15s", target]]), "15s"),
     ] {
         let (code, output) = export(dir, &format!(". {flag}"));
 
@@ -105,4 +105,22 @@ fn address_for_links_reaches_every_job_and_is_remembered() {
         assert!(output.contains("wanted an address"), "{output}");
         assert!(!output.contains("s3cret"), "{output}");
     }
+}
+
+#[test]
+fn group_of_a_raised_check_is_evaluated_as_often_as_a_p1() {
+    let dir = tempdir().unwrap();
+    let dir = dir.path();
+    let export_with = |checks: &str| {
+        let config = format!("defaults: {{checks: {{{checks}}}}}\nclusters: [{{name: a, seeds: ['a:1']}}]\n");
+        fs::write(dir.join("own.yaml"), config).unwrap();
+        export(dir, ". --config.file own.yaml");
+
+        let rules = read_yaml(dir, "rules/health.rules.yml");
+        Value::from_iter(rules["groups"].as_array().unwrap().iter().map(|group| group["interval"].clone()))
+    };
+
+    assert_eq!(export_with("cert_expiring: {severity: P1}"), json!(["15s", "20s", "20s", "30s", "15s"]));
+    assert_eq!(export_with("node_failed: {severity: P1}"), json!(["15s", "15s", "20s", "30s", "1m"]));
+    assert_eq!(export_with("node_failed: {severity: P3}"), json!(["15s", "20s", "20s", "30s", "1m"]));
 }

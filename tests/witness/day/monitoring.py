@@ -95,7 +95,7 @@ class Monitoring:
     def record_alerts(self) -> None:
         while True:
             with contextlib.suppress(OSError):
-                due = fetch(PROMETHEUS, "/api/v1/query?query=max_over_time(rediscluster_alert[10s])==1")["data"]["result"]
+                due = fetch(PROMETHEUS, "/api/v1/query?query=max_over_time(rediscluster_alert[20s])==1")["data"]["result"]
                 alerts = fetch(PROMETHEUS, "/api/v1/alerts")["data"]["alerts"]
                 firing = [alert for alert in alerts if alert["state"] == "firing"]
                 record.append(self.out, "alerts", due=[series["metric"] for series in due], firing=firing)

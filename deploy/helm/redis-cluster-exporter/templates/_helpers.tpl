@@ -84,7 +84,7 @@ of the second job gets another `job`, so that its `up` is a separate series, whi
 get the first value back, so that they have the same labels as with one job. */}}
 {{- define "redis-cluster-exporter.jobs" -}}
 {{- $scrape := (first .).Values.scrape | default "all" -}}
-- interval: {{ last . | quote }}
+- interval: {{ last . | default (ternary "5s" "15s" (eq $scrape "split")) | quote }}
   series: {{ ternary "" "rules" (eq $scrape "all") | quote }}
   suffix: ""
   relabelings: []

@@ -5,6 +5,10 @@ use crate::cli::Scrape;
 /// Seconds between two scrapes of the series that no alert rule reads.
 const OTHER_INTERVAL_SECONDS: u64 = 30;
 
+/// The interval of the example's job with its comment, and what replaces it for the faster job of two.
+const USUAL_INTERVAL: &str = "    # A longer interval delays alerts.\n    scrape_interval: 15s\n";
+const FAST_INTERVAL: &str = "    # The time between polls.\n    scrape_interval: 5s\n";
+
 /// The line of the example's job before which the parameter is inserted.
 const TARGETS: &str = "\n    static_configs:";
 
@@ -23,7 +27,7 @@ const OTHER_JOB: &str = r#"
 "#;
 
 /// Adapts the example configuration of Prometheus to `scrape`. `Rules` limits its job to the series that the alert rules read.
-/// `Split` also adds a second job for the other series.
+/// `Split` also scrapes them after each poll, and adds a second job for the other series.
 pub(super) fn adapt_jobs(example: &str, scrape: Scrape, target: &str) -> String {
     let parameter = "\n    # Only the series that the alert rules read.\n    params: { series: [rules] }";
     let limited = example.replace(TARGETS, &format!("{parameter}{TARGETS}"));
@@ -31,7 +35,7 @@ pub(super) fn adapt_jobs(example: &str, scrape: Scrape, target: &str) -> String 
         Scrape::All => example.to_owned(),
         Scrape::Rules => limited,
         Scrape::Split => {
-            limited
+            limited.replace(USUAL_INTERVAL, FAST_INTERVAL)
                 + &OTHER_JOB.replace("SECONDS", &OTHER_INTERVAL_SECONDS.to_string()).replace("TARGET", target)
         }
     }
