@@ -1,5 +1,5 @@
-//! Compares redis_exporter and this exporter with the same real clusters of 6, 30 and 100 nodes: what they cost with their
-//! default settings, and what a pass over the whole cluster costs the exporters and the servers.
+//! Compares redis_exporter and this exporter with the same real clusters of 6, 30 and 100 nodes: what the whole monitoring costs
+//! with their default settings, and what a pass over the whole cluster costs the exporters and the servers.
 //!
 //! A pass covers every node once. For redis_exporter, that is `/scrape?target=` for each node, one after the other on one connection.
 //! For this exporter, it is one poll, the PINGs until the next one, and one scrape of `/metrics`. This exporter is measured for five
@@ -8,16 +8,17 @@
 //! No application loads the servers meanwhile. What they spend by themselves, mostly on gossip, is measured in the same seconds on a
 //! second cluster without an exporter, and subtracted.
 //!
-//! `cargo bench --bench peer` takes about an hour. With `UPDATE=1`, it writes its tables to `docs/development/benchmarks.md`.
+//! `cargo bench --bench peer` takes about an hour and a half. With `UPDATE=1`, it writes its tables to `docs/development/benchmarks.md`.
 //!
 //! - `-- --nodes 30` measures one size.
 //! - `-- --rounds 3` measures each program three times, and shows the medians.
 //! - `-- --short` tries the benchmark with six nodes in a few minutes.
-//! - `-- --defaults` measures only the default settings, with 6 and 30 nodes. `--commands 10` or `60` chooses one application.
+//! - `-- --defaults` measures only the whole monitoring, with 6 and 30 nodes. `--commands 10` or `60` chooses one application.
 //! - `-- --latency 180` only compares the latency of a client with that of both exporters, for 180 seconds. `RCE_SERVER` names the server.
 //! - `-- --watched-keys 60` measures only what watched keys cost, in 60 passes.
 //!
 //! `RCE_PEER` names redis_exporter. Without it, the programs `redis_exporter` and `prometheus-redis-exporter` are tried.
+//! `RCE_PROMETHEUS` names another Prometheus than the installed one.
 #![allow(clippy::print_stdout, clippy::print_stderr, reason = "prints its results")]
 #![allow(clippy::unwrap_used, clippy::expect_used, reason = "a benchmark fails by panicking")]
 #![allow(clippy::disallowed_methods, reason = "measures time, and environment variables choose the programs")]
@@ -38,6 +39,7 @@ mod peer {
     pub(crate) mod latency;
     pub(crate) mod load;
     pub(crate) mod pass;
+    pub(crate) mod prometheus;
     pub(crate) mod tables;
     pub(crate) mod twin_clusters;
     pub(crate) mod watched_keys;
@@ -109,13 +111,12 @@ fn main() {
 }
 
 fn compare_defaults(peer: &str, sizes: &[usize], is_short: bool) {
-    // Five minutes include one count of the keys in all slots.
-    let seconds = if is_short { 60 } else { 300 };
+    let times = if is_short { defaults::Times::SHORT } else { defaults::Times::FULL };
     let mut table = defaults::new_table();
     for &nodes in sizes.iter().filter(|nodes| **nodes <= MAX_NODES_SIDE_BY_SIDE) {
         for commands in [&load::TEN_COMMANDS[..], &load::COMMANDS] {
             if number_after("--commands").is_none_or(|wanted| wanted == commands.len()) {
-                defaults::measure(&mut table, peer, defaults::Shape { nodes, commands }, seconds);
+                defaults::measure(&mut table, peer, defaults::Shape { nodes, commands }, times);
             }
         }
     }

@@ -94,6 +94,11 @@ impl Daemon {
         self.child.id()
     }
 
+    /// The address at which the program listens.
+    pub(crate) fn address(&self) -> &str {
+        &self.client.address
+    }
+
     /// What the program has written to standard error so far.
     pub(crate) fn log(&self) -> String {
         fs::read_to_string(self.dir.path().join("log")).unwrap_or_default()

@@ -1,25 +1,35 @@
-//! Measures both exporters as people run them: with their default settings, at the same time, and each with a cluster of its own. An
-//! application sends commands to each primary. A further cluster has no exporter, and the CPU time of its primaries is subtracted.
+//! Measures the whole monitoring as people run it: each exporter with its default settings, its own Prometheus and its own cluster, at the
+//! same time. An application sends commands to each primary. A further cluster has no exporter, and the CPU time of its servers is
+//! subtracted.
 
 use std::process::Command;
 use std::sync::mpsc::Sender;
 use std::thread::sleep;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use super::load::start_ordinary_application;
-use super::pass::{list_peer_paths, scrape, start_peer};
-use crate::measure::daemon::{Daemon, series};
+use super::pass::start_peer;
+use super::prometheus;
+use crate::measure::daemon::Daemon;
 use crate::measure::exporter::{self, Pace};
 use crate::measure::servers::Servers;
 use crate::measure::table::{Table, figure};
 use common::real_servers::Cluster;
 
-/// The scrape intervals of the configurations that both projects suggest, in seconds.
-const OUR_SCRAPE_SECONDS: u64 = 5;
-const PEER_SCRAPE_SECONDS: u64 = 15;
+/// How long the programs run before and during the measurement.
+#[derive(Clone, Copy)]
+pub(crate) struct Times {
+    warm_up: Duration,
+    measured: Duration,
+}
 
-/// Seconds before the measurement. They cover the first count of the keys, and the first durations of commands.
-const WARM_UP_SECONDS: u64 = 60;
+impl Times {
+    /// The warm-up fills the range that most alert rules read. The measurement includes one count of the keys in all slots.
+    pub(crate) const FULL: Self =
+        Self { warm_up: Duration::from_secs(600), measured: Duration::from_secs(300) };
+    pub(crate) const SHORT: Self =
+        Self { warm_up: Duration::from_secs(60), measured: Duration::from_secs(60) };
+}
 
 /// The size of a cluster, and the different commands of its application. redis_exporter costs much more for each command.
 #[derive(Clone, Copy)]
@@ -31,7 +41,7 @@ pub(crate) struct Shape {
 /// A cluster with its application.
 struct Workplace {
     _application: Sender<()>,
-    primaries: Servers,
+    servers: Servers,
     cluster: Cluster,
 }
 
@@ -40,15 +50,19 @@ impl Workplace {
         let cluster = Cluster::of(nodes / 2, 1).node_timeout_ms(15_000).boot();
         let primaries = Vec::from_iter((0..nodes / 2).map(|shard| cluster.primary(shard).to_owned()));
         let application = start_ordinary_application(&cluster, &primaries, commands);
-        Self { _application: application, primaries: Servers::connect(&primaries), cluster }
+        Self { _application: application, servers: Servers::connect(cluster.nodes()), cluster }
+    }
+
+    fn read_cpu_seconds(&mut self) -> f64 {
+        self.servers.read_counters().cpu_seconds
     }
 }
 
-struct RunningProgram {
+/// An exporter with its Prometheus and its cluster.
+struct Monitoring {
     name: &'static str,
-    daemon: Daemon,
-    paths: Vec<String>,
-    scrape_seconds: u64,
+    prometheus: Daemon,
+    exporter: Daemon,
     workplace: Workplace,
 }
 
@@ -56,34 +70,37 @@ struct RunningProgram {
 #[derive(Clone, Copy)]
 struct CpuTimes {
     exporter: f64,
-    primaries: f64,
+    prometheus: f64,
+    servers: f64,
 }
 
-impl RunningProgram {
+impl CpuTimes {
+    fn sum(self) -> f64 {
+        self.exporter + self.prometheus + self.servers
+    }
+}
+
+impl Monitoring {
     fn start_ours(name: &'static str, program: &str, shape: Shape) -> Self {
         let workplace = Workplace::boot(shape);
         let seeds = [("default".to_owned(), workplace.cluster.primary(0).to_owned())];
-        let daemon = exporter::start_command(Command::new(program), &seeds, Pace::DEFAULT);
-        Self {
-            name,
-            daemon,
-            paths: vec!["/metrics".to_owned()],
-            scrape_seconds: OUR_SCRAPE_SECONDS,
-            workplace,
-        }
+        let exporter = exporter::start_command(Command::new(program), &seeds, Pace::DEFAULT);
+        let prometheus = prometheus::start_with_export(program, &exporter);
+        Self { name, prometheus, exporter, workplace }
     }
 
     fn start_peer(program: &str, shape: Shape) -> Self {
         let workplace = Workplace::boot(shape);
-        let daemon = start_peer(program, workplace.cluster.primary(0), &[]);
-        let paths = list_peer_paths(&workplace.cluster);
-        Self { name: "redis_exporter", daemon, paths, scrape_seconds: PEER_SCRAPE_SECONDS, workplace }
+        let exporter = start_peer(program, workplace.cluster.primary(0), &[]);
+        let prometheus = prometheus::start_for_peer(&exporter, workplace.cluster.nodes());
+        Self { name: "redis_exporter", prometheus, exporter, workplace }
     }
 
     fn read_cpu_times(&mut self) -> CpuTimes {
         CpuTimes {
-            exporter: self.daemon.usage().cpu_seconds,
-            primaries: self.workplace.primaries.read_counters().cpu_seconds,
+            exporter: self.exporter.usage().cpu_seconds,
+            prometheus: self.prometheus.usage().cpu_seconds,
+            servers: self.workplace.read_cpu_seconds(),
         }
     }
 }
@@ -93,56 +110,56 @@ pub(crate) fn new_table() -> Table {
         "nodes",
         "commands",
         "program",
-        "its CPU, ms a minute",
+        "exporter",
+        "Prometheus",
+        "servers",
+        "all",
         "against redis_exporter",
-        "CPU of a primary, ms a minute",
         "series",
+        "samples a second",
     ])
 }
 
-/// Measures one shape for so many `seconds`, and adds a row for each program. `RCE_OLD_PROGRAM` names a further build.
-pub(crate) fn measure(table: &mut Table, peer: &str, shape: Shape, seconds: u64) {
+/// Measures one shape, and adds a row for each program. `RCE_OLD_PROGRAM` names a further build.
+pub(crate) fn measure(table: &mut Table, peer: &str, shape: Shape, times: Times) {
     let mut unwatched = Workplace::boot(shape);
-    let mut programs = vec![RunningProgram::start_peer(peer, shape)];
-    programs.push(RunningProgram::start_ours("this exporter", &exporter::program(), shape));
+    let mut setups = vec![Monitoring::start_peer(peer, shape)];
+    setups.push(Monitoring::start_ours("this exporter", &exporter::program(), shape));
     if let Ok(old) = std::env::var("RCE_OLD_PROGRAM") {
-        programs.push(RunningProgram::start_ours("the old program", &old, shape));
+        setups.push(Monitoring::start_ours("the old program", &old, shape));
     }
-    scrape_for(&mut programs, WARM_UP_SECONDS);
+    sleep(times.warm_up);
 
-    let unwatched_before = unwatched.primaries.read_counters().cpu_seconds;
-    let before = Vec::from_iter(programs.iter_mut().map(RunningProgram::read_cpu_times));
-    scrape_for(&mut programs, seconds);
-    let without_exporter = unwatched.primaries.read_counters().cpu_seconds - unwatched_before;
-    let after = Vec::from_iter(programs.iter_mut().map(RunningProgram::read_cpu_times));
+    let unwatched_before = unwatched.read_cpu_seconds();
+    let before = Vec::from_iter(setups.iter_mut().map(Monitoring::read_cpu_times));
+    sleep(times.measured);
+    let without_exporter = unwatched.read_cpu_seconds() - unwatched_before;
+    let after = Vec::from_iter(setups.iter_mut().map(Monitoring::read_cpu_times));
 
-    let to_millis_a_minute = |cpu_seconds: f64| cpu_seconds * 1e3 * 60.0 / seconds as f64;
-    let of_peer = after[0].exporter - before[0].exporter;
-    for ((program, before), after) in programs.iter_mut().zip(before).zip(after) {
-        let own = after.exporter - before.exporter;
-        let of_primary = (after.primaries - before.primaries - without_exporter) / (shape.nodes / 2) as f64;
-        let pages = scrape(&mut program.daemon, &program.paths);
+    let mut costs = Vec::new();
+    for (before, after) in before.into_iter().zip(after) {
+        costs.push(CpuTimes {
+            exporter: after.exporter - before.exporter,
+            prometheus: after.prometheus - before.prometheus,
+            servers: after.servers - before.servers - without_exporter,
+        });
+    }
+
+    let format_millis_a_minute =
+        |cpu_seconds: f64| figure(cpu_seconds * 1e3 * 60.0 / times.measured.as_secs_f64());
+    let of_peer = costs[0].sum();
+    for (setup, cost) in setups.iter_mut().zip(costs) {
         table.row([
             shape.nodes.to_string(),
             shape.commands.len().to_string(),
-            program.name.to_owned(),
-            figure(to_millis_a_minute(own)),
-            format!("1/{:.0}", of_peer / own),
-            figure(to_millis_a_minute(of_primary)),
-            figure(pages.iter().map(|page| series(&page.text())).sum::<usize>() as f64),
+            setup.name.to_owned(),
+            format_millis_a_minute(cost.exporter),
+            format_millis_a_minute(cost.prometheus),
+            format_millis_a_minute(cost.servers),
+            format_millis_a_minute(cost.sum()),
+            format!("{:.2}", cost.sum() / of_peer),
+            figure(prometheus::count_series(&mut setup.prometheus)),
+            figure(prometheus::measure_sample_rate(&mut setup.prometheus)),
         ]);
-    }
-}
-
-/// Scrapes each program at its interval. They are scraped in different seconds, so that none finds the processor awake.
-fn scrape_for(programs: &mut [RunningProgram], seconds: u64) {
-    let started = Instant::now();
-    for second in 1..=seconds {
-        sleep(Duration::from_secs(second).saturating_sub(started.elapsed()));
-        for (offset, program) in (0..).zip(programs.iter_mut()) {
-            if (second + offset) % program.scrape_seconds == 0 {
-                scrape(&mut program.daemon, &program.paths);
-            }
-        }
     }
 }

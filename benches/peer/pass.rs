@@ -174,7 +174,7 @@ pub(crate) fn start_peer(program: &str, seed: &str, flags: &[&str]) -> Daemon {
 }
 
 /// The paths at which redis_exporter has the metrics of the nodes.
-pub(crate) fn list_peer_paths(cluster: &Cluster) -> Vec<String> {
+fn list_peer_paths(cluster: &Cluster) -> Vec<String> {
     cluster.nodes().iter().map(|node| format!("/scrape?target=redis://{node}")).collect()
 }
 
@@ -199,7 +199,7 @@ fn run_passes(daemon: &mut Daemon, paths: &[String], passes: u32, interval: Dura
 }
 
 /// Fetches the paths one after the other.
-pub(crate) fn scrape(daemon: &mut Daemon, paths: &[String]) -> Vec<Page> {
+fn scrape(daemon: &mut Daemon, paths: &[String]) -> Vec<Page> {
     let mut pages = Vec::new();
     for path in paths {
         pages.push(daemon.page(path, Form::Prometheus));
