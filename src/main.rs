@@ -1,6 +1,6 @@
 //! The program: reads the command line, and runs the command.
 //!
-//! Keep this crate small. It is compiled last and alone, with the highest optimisation, so every user waits for each of its lines.
+//! Keep this crate small. It is compiled last and alone, so every user waits for each of its lines.
 
 use std::collections::BTreeMap;
 use std::io::{self, Write};
