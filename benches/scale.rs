@@ -29,6 +29,7 @@ mod scale {
     pub(crate) mod run;
     pub(crate) mod serve;
     pub(crate) mod tables;
+    pub(crate) mod targets;
 }
 
 use std::time::Duration;

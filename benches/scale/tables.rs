@@ -1,6 +1,7 @@
 //! Prints the results as tables and plots, and compares them with the targets.
 
 use super::run::{SizeResults, UsageWindow};
+use super::targets;
 use crate::measure::exporter::Pace;
 use crate::measure::plot::{Line, Plot};
 use crate::measure::table::{Table, figure, publish, updates};
@@ -9,7 +10,7 @@ use crate::measure::table::{Table, figure, publish, updates};
 pub(crate) fn report(growing: &[SizeResults], many: &[SizeResults], pace: Pace) {
     let nodes = by_nodes(growing);
     let clusters = by_clusters(many);
-    let targets = targets_table(growing, many);
+    let targets = targets::compare(growing, many);
 
     println!("\none cluster; a poll every {:?}, with a scrape per interval where noted", pace.interval);
     nodes.print();
@@ -83,51 +84,6 @@ fn by_clusters(runs: &[SizeResults]) -> Table {
             figure(run.series as f64),
             format!("{}, {}", ms(run.scrape * 1e3), mb(run.compressed_bytes as f64)),
         ]);
-    }
-    table
-}
-
-/// The targets, for the sizes that were measured.
-fn targets_table(growing: &[SizeResults], many: &[SizeResults]) -> Table {
-    let mut table = Table::new(["target", "limit", "measured"]);
-    let of = |nodes: usize| growing.iter().find(|run| run.shape.nodes() == nodes);
-
-    if let Some(run) = of(1000) {
-        let peak = run.with_scrapes.usage.peak_mb.max(run.without_scrapes.usage.peak_mb);
-        table.row([
-            text("1000 nodes: CPU of a poll, checks included"),
-            text("≤ 120 ms"),
-            ms(run.without_scrapes.per_poll()),
-        ]);
-        table.row([text("1000 nodes: duration of a poll"), text("≤ 500 ms"), ms(run.poll_duration * 1e3)]);
-        table.row([
-            text("1000 nodes: RSS; peak; peak with scrapes"),
-            text("≤ 85 MB"),
-            format!(
-                "{:.0} MB; {:.0} MB; {peak:.0} MB",
-                run.without_scrapes.usage.rss_mb, run.without_scrapes.usage.peak_mb
-            ),
-        ]);
-    }
-
-    if let (Some(small), Some(large)) = (of(100), of(1000)) {
-        let growth = large.per_node() / small.per_node();
-        let result = format!("×{growth:.2}");
-        table.row([text("100 to 1000 nodes: growth of the CPU per node and poll"), text("≤ ×1.5"), result]);
-    }
-
-    if let Some(run) = many.iter().find(|run| run.shape.clusters == 300) {
-        let shares = format!(
-            "{}; {}",
-            percent(run.without_scrapes.core_share()),
-            percent(run.with_scrapes.core_share())
-        );
-        table.row([text("300 clusters of 20: share of a core; with scrapes"), text("≤ 15 %"), shares]);
-
-        let alone = run.without_scrapes.usage;
-        let scraped = run.with_scrapes.usage;
-        let result = format!("{:.0} MB; {:.0} MB; {:.0} MB", alone.rss_mb, scraped.rss_mb, scraped.peak_mb);
-        table.row([text("300 clusters of 20: RSS; with scrapes; their peak"), text("≤ 300 MB"), result]);
     }
     table
 }
