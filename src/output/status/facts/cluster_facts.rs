@@ -11,6 +11,7 @@ use rce_analysis::signals::{Signal, Signals};
 use rce_cluster::model::cluster_nodes::Role;
 use rce_cluster::model::finding::Severity;
 use rce_cluster::model::plural::format_count;
+use rce_cluster::model::sorting::Order;
 
 /// Up to this number of shards, all are shown.
 const MAX_SHARDS: usize = 8;
@@ -54,7 +55,7 @@ impl<'a> ClusterFacts<'a> {
         for shard in &mut shards {
             shard
                 .replicas
-                .sort_by_key(|it| (it.fault.is_none(), Reverse(it.signals.lag.map(|it| it.lag.bytes))));
+                .order_by_key(|it| (it.fault.is_none(), Reverse(it.signals.lag.map(|it| it.lag.bytes))));
             for replica in &shard.replicas {
                 shard.signals.add_node(&replica.signals);
             }
@@ -66,7 +67,7 @@ impl<'a> ClusterFacts<'a> {
             shard.level = level;
         }
 
-        shards.sort_by_key(|it| {
+        shards.order_by_key(|it| {
             (!it.has_problem(), it.severity.unwrap_or(Severity::P3), !it.has_fault(), Reverse(it.level))
         });
         Self { signals: signals.cluster, shards }
