@@ -201,7 +201,7 @@ fn add_optional_replies(replies: &mut Replies, calls: &str) {
     for reply in &mut replies.command_replies {
         if let (CommandId::Info | CommandId::ClusterInfo, Reply::Bulk(text)) = (reply.command, &*reply.reply)
         {
-            let text = String::from_utf8(text.clone()).unwrap();
+            let text = String::from_utf8(text.to_vec()).unwrap();
             let missing = fields(reply.command).filter(|field| !text.contains(&format!("{field}:")));
             let added: String = missing.map(|field| format!("{field}:1\r\n")).collect();
             reply.reply = Arc::new(Reply::Bulk((text + &added).into()));

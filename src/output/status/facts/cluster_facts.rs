@@ -11,7 +11,6 @@ use rce_analysis::signals::{Signal, Signals};
 use rce_cluster::model::cluster_nodes::Role;
 use rce_cluster::model::finding::Severity;
 use rce_cluster::model::plural::format_count;
-use rce_cluster::model::sorting::Order;
 
 /// Up to this number of shards, all are shown.
 const MAX_SHARDS: usize = 8;
@@ -55,13 +54,13 @@ impl<'a> ClusterFacts<'a> {
         for shard in &mut shards {
             shard
                 .replicas
-                .order_by_key(|it| (it.fault.is_none(), Reverse(it.signals.lag.map(|it| it.lag.bytes))));
+                .sort_by_key(|it| (it.fault.is_none(), Reverse(it.signals.lag.map(|it| it.lag.bytes))));
             for replica in &shard.replicas {
                 shard.signals.add_node(&replica.signals);
             }
         }
 
-        shards.order_by_key(|it| (!it.has_problem(), it.severity.unwrap_or(Severity::P3), !it.has_fault()));
+        shards.sort_by_key(|it| (!it.has_problem(), it.severity.unwrap_or(Severity::P3), !it.has_fault()));
         Self { signals: signals.cluster, shards }
     }
 

@@ -3,7 +3,6 @@
 use super::shards::Shard;
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::cluster_view::Member;
-use rce_cluster::model::sorting::Order;
 use rce_trackers::load::{CommandTime, Point};
 
 /// How many of a shard's most expensive commands its row shows.
@@ -31,7 +30,7 @@ impl ShardRow<'_> {
     pub(in crate::status) fn list_costliest_commands(&self) -> Vec<(&CommandTime, bool)> {
         let mut commands = Vec::from_iter(self.commands.iter().map(|command| (command, false)));
         commands.extend(self.replica_commands.iter().map(|command| (*command, true)));
-        commands.order_by(|(one, _), (other, _)| other.share.total_cmp(&one.share));
+        commands.sort_by(|(one, _), (other, _)| other.share.total_cmp(&one.share));
         commands.truncate(MAX_COMMANDS);
         commands
     }
@@ -75,7 +74,7 @@ fn list_commands(result: &PollResult, index: usize) -> &[CommandTime] {
 fn list_replica_commands<'a>(result: &'a PollResult, shard: &Shard) -> Vec<&'a CommandTime> {
     let replicas = shard.members.iter().filter(|index| !result.view.members[**index].is_primary());
     let mut all = Vec::from_iter(replicas.flat_map(|index| list_commands(result, *index)));
-    all.order_by(|one, other| other.share.total_cmp(&one.share));
+    all.sort_by(|one, other| other.share.total_cmp(&one.share));
 
     let mut commands: Vec<&CommandTime> = Vec::new();
     for command in all.into_iter().filter(|command| !command.name.is_replicated()) {

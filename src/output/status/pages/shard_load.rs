@@ -21,7 +21,6 @@ use rce_cluster::model::command_kinds::format_command;
 use rce_cluster::model::finding::Severity;
 use rce_cluster::model::formats::{format_response_time, format_short_percent};
 use rce_cluster::model::plural::format_count;
-use rce_cluster::model::sorting::Order;
 use rce_cluster::model::time::Now;
 use rce_trackers::load::{Figure, Point, STEP_SECONDS};
 
@@ -53,7 +52,7 @@ pub(super) fn render_section(result: &PollResult, shards: &[Shard], api: &str, n
     let is_large = rows.len() > MAX_PLAIN_ROWS;
     if is_large {
         let traffic = Traffic::from_rows(&rows);
-        rows.order_by_key(|row| {
+        rows.sort_by_cached_key(|row| {
             (find_severity(row).unwrap_or(Severity::P3), Reverse(Rank::new(row, &traffic)))
         });
     }
