@@ -3,7 +3,6 @@
 use super::shards::Shard;
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::cluster_view::Member;
-use rce_cluster::model::sorting::Order;
 use rce_trackers::load::{CommandTime, Point};
 
 /// How many of a shard's most expensive commands its row shows.
@@ -36,7 +35,7 @@ impl ShardRow<'_> {
     pub(in crate::status) fn list_costliest_commands(&self) -> Vec<(&CommandTime, Option<&Member>)> {
         let mut commands = Vec::from_iter(self.commands.iter().map(|command| (command, None)));
         commands.extend(self.replica_commands.iter().map(|(command, replica)| (*command, Some(*replica))));
-        commands.order_by(|(one, _), (other, _)| other.share.total_cmp(&one.share));
+        commands.sort_by(|(one, _), (other, _)| other.share.total_cmp(&one.share));
         commands.truncate(MAX_COMMANDS);
         commands
     }
@@ -85,7 +84,7 @@ fn list_replica_commands<'a>(result: &'a PollResult, shard: &Shard) -> Vec<(&'a 
         let of_readers = list_commands(result, *index).iter().filter(|command| !command.name.is_replicated());
         all.extend(of_readers.map(|command| (command, &members[*index])));
     }
-    all.order_by(|(one, _), (other, _)| other.share.total_cmp(&one.share));
+    all.sort_by(|(one, _), (other, _)| other.share.total_cmp(&one.share));
 
     let mut commands: Vec<(&CommandTime, &Member)> = Vec::new();
     for (command, replica) in all {
