@@ -330,9 +330,11 @@ pub(super) fn reachable(samples: &Samples) -> f64 {
 /// is only sent to a few nodes per poll.
 fn series(samples: &Samples, small: bool) -> Series {
     // Whether an alert is due depends on how long its problem has lasted. The texts of problems change with the time, too.
+    // A check has a series for not applying only while that is its result.
     let others = [
         "rediscluster_exporter_",
         "rediscluster_alert",
+        "rediscluster_check_not_applicable",
         "rediscluster_problem_",
         "rediscluster_node_finding_",
     ];
