@@ -1,4 +1,4 @@
-//! Sends the calls of a sample in requests that take a node far less than a millisecond, and that fit into its free memory.
+//! Sends the calls of a sample in requests that take a node about half a millisecond, and that fit into its free memory.
 
 use std::sync::Arc;
 

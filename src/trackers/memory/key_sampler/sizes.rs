@@ -23,7 +23,7 @@ const KEYS_PER_TTL: usize = 4;
 const MAX_GROUPS: usize = 64;
 
 /// The most keys in one request.
-const KEYS_PER_REQUEST: usize = 100;
+const KEYS_PER_REQUEST: usize = 50;
 /// A group gets fewer measurements if its names have more bytes than this on average.
 pub(super) const LONG_NAME: f64 = 1024.0;
 

@@ -19,7 +19,7 @@ pub(super) const LISTED_SLOTS: usize = 300;
 const TURNS: u16 = 4;
 
 /// The most slots whose keys one request counts.
-const SLOTS_PER_REQUEST: usize = 512;
+const SLOTS_PER_REQUEST: usize = 256;
 
 /// The share of the keys by which the counts may differ from their number, besides by chance. Keys come and go during a count.
 const TOLERANCE: f64 = 0.005;
