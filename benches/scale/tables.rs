@@ -143,10 +143,6 @@ fn line(name: &str, points: Vec<(f64, f64)>) -> Line {
     Line { name: name.to_owned(), points, dashed: false }
 }
 
-fn text(words: &str) -> String {
-    words.to_owned()
-}
-
 fn ms(value: f64) -> String {
     format!("{} ms", figure(value))
 }

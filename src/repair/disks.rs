@@ -6,7 +6,6 @@ use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
 use futures_util::{StreamExt, stream};
-use itertools::Itertools;
 
 use crate::connection::OPEN_CONNECTIONS;
 use crate::error::{RepairError, Result};

@@ -7,7 +7,6 @@ use std::io::{self, BufWriter, Write};
 use std::time::Duration;
 
 use flate2::CrcWriter;
-use itertools::Itertools;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 use serde_json::value::RawValue;

@@ -4,7 +4,6 @@ use std::hash::BuildHasher;
 use std::sync::Arc;
 
 use foldhash::quality::FixedState;
-use itertools::Itertools;
 
 use super::cache::KnownSettings;
 use crate::model::errors::ParseError;

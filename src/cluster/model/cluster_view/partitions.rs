@@ -2,8 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use itertools::Itertools;
-
 use super::ClusterView;
 use crate::model::sorting::{Order, Ordered};
 
