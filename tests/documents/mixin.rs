@@ -72,7 +72,7 @@ fn alerts_with_a_selector_pass_the_same_tests() {
         .as_array()
         .unwrap()
         .iter()
-        .partition(|group| group["name"] == "redis-cluster-exporter");
+        .partition(|group| group["name"].as_str().unwrap().starts_with("redis-cluster-exporter"));
 
     let dir = tempfile::tempdir().unwrap();
     fs::create_dir(dir.path().join("tests")).unwrap();

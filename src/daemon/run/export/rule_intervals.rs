@@ -18,12 +18,11 @@ pub(super) fn adapt_alert_intervals(rules: &str, config: &Config) -> String {
     let mut groups = Vec::new();
     for group in rules.split(GROUP) {
         let is_urgent = raised.iter().any(|code| group.contains(&format!("labels: {{ check: {code} }}")));
-        match group.lines().find(|line| line.starts_with(INTERVAL)) {
-            Some(line) if is_urgent => {
-                groups.push(group.replacen(line, &format!("{INTERVAL}{SHORTEST_INTERVAL}"), 1))
-            }
-            _ => groups.push(group.to_owned()),
-        }
+        let adapted = match group.lines().find(|line| line.starts_with(INTERVAL)) {
+            Some(line) if is_urgent => group.replacen(line, &format!("{INTERVAL}{SHORTEST_INTERVAL}"), 1),
+            _ => group.to_owned(),
+        };
+        groups.push(adapted);
     }
     groups.join(GROUP)
 }
