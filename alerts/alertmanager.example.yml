@@ -194,7 +194,7 @@ inhibit_rules:
     target_matchers: [alertname=~"RedisClusterReplicasMissing|RedisClusterFailoverNotReady", redis_shard="", priority!="P1"]
     equal: [redis_cluster, redis_environment, cluster]
   - source_matchers: [alertname="RedisClusterReplicaLinkDown", priority!="P3"]
-    target_matchers: [alertname=~"RedisClusterReplicationLag|RedisClusterReplicationLagCritical", priority!="P1"]
+    target_matchers: [alertname=~"RedisClusterReplicationLagCritical|RedisClusterReplicationLag", priority!="P1"]
     equal: [redis_cluster, redis_shard, redis_node, redis_environment, cluster]
   - source_matchers: [alertname="RedisClusterReplicasMissing", priority!="P3"]
     target_matchers: [alertname=~"RedisClusterFailoverNotReady", priority!="P1"]

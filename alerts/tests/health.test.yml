@@ -30,10 +30,10 @@ tests:
       - { series: 'rediscluster_alert_text{instance="rce:19121",redis_cluster="orders",check="slots_flapping",text="About slots_flapping.",headline="H.",finding="F.",first_step="S.",worst="true"}', values: 1 stale }
       - { series: 'rediscluster_alert{instance="rce:19121",redis_cluster="orders",check="shard_overloaded",priority="P1",severity="critical"}', values: 1 0 }
       - { series: 'rediscluster_alert_text{instance="rce:19121",redis_cluster="orders",check="shard_overloaded",text="About shard_overloaded.",headline="H.",finding="F.",first_step="S.",worst="true"}', values: 1 stale }
-      - { series: 'rediscluster_alert{instance="rce:19121",redis_cluster="orders",check="replication_lag",priority="P2",severity="warning"}', values: 1 0 }
-      - { series: 'rediscluster_alert_text{instance="rce:19121",redis_cluster="orders",check="replication_lag",text="About replication_lag.",headline="H.",finding="F.",first_step="S.",worst="true"}', values: 1 stale }
       - { series: 'rediscluster_alert{instance="rce:19121",redis_cluster="orders",check="replication_lag_critical",priority="P2",severity="warning"}', values: 1 0 }
       - { series: 'rediscluster_alert_text{instance="rce:19121",redis_cluster="orders",check="replication_lag_critical",text="About replication_lag_critical.",headline="H.",finding="F.",first_step="S.",worst="true"}', values: 1 stale }
+      - { series: 'rediscluster_alert{instance="rce:19121",redis_cluster="orders",check="replication_lag",priority="P2",severity="warning"}', values: 1 0 }
+      - { series: 'rediscluster_alert_text{instance="rce:19121",redis_cluster="orders",check="replication_lag",text="About replication_lag.",headline="H.",finding="F.",first_step="S.",worst="true"}', values: 1 stale }
       - { series: 'rediscluster_alert{instance="rce:19121",redis_cluster="orders",check="replica_link_down",priority="P2",severity="warning"}', values: 1 0 }
       - { series: 'rediscluster_alert_text{instance="rce:19121",redis_cluster="orders",check="replica_link_down",text="About replica_link_down.",headline="H.",finding="F.",first_step="S.",worst="true"}', values: 1 stale }
       - { series: 'rediscluster_alert{instance="rce:19121",redis_cluster="orders",check="resync_loop",priority="P2",severity="warning"}', values: 1 0 }
@@ -212,16 +212,16 @@ tests:
           exp_labels: { redis_cluster: orders, check: shard_overloaded, priority: P1, severity: critical },
           exp_annotations: { summary: "Overloaded shard: its primary is almost always busy, and clients wait for replies.", description: "orders: About shard_overloaded.", headline: H., finding: F., first_step: S., worst: "true",
             runbook_url: "http://rce:19121/runbooks/shard_overloaded", status_url: "http://rce:19121/clusters/orders" } }] }
-      - { eval_time: 1m, alertname: RedisClusterReplicationLag, exp_alerts: [] }
-      - { eval_time: 0m, alertname: RedisClusterReplicationLag, exp_alerts: [{
-          exp_labels: { redis_cluster: orders, check: replication_lag, priority: P2, severity: warning },
-          exp_annotations: { summary: "Replication lag: reads from a replica are stale, and a failover would lose writes.", description: "orders: About replication_lag.", headline: H., finding: F., first_step: S., worst: "true",
-            runbook_url: "http://rce:19121/runbooks/replication_lag", status_url: "http://rce:19121/clusters/orders" } }] }
       - { eval_time: 1m, alertname: RedisClusterReplicationLagCritical, exp_alerts: [] }
       - { eval_time: 0m, alertname: RedisClusterReplicationLagCritical, exp_alerts: [{
           exp_labels: { redis_cluster: orders, check: replication_lag_critical, priority: P2, severity: warning },
           exp_annotations: { summary: "Critical replication lag: if the link breaks, a replica needs a full sync.", description: "orders: About replication_lag_critical.", headline: H., finding: F., first_step: S., worst: "true",
             runbook_url: "http://rce:19121/runbooks/replication_lag_critical", status_url: "http://rce:19121/clusters/orders" } }] }
+      - { eval_time: 1m, alertname: RedisClusterReplicationLag, exp_alerts: [] }
+      - { eval_time: 0m, alertname: RedisClusterReplicationLag, exp_alerts: [{
+          exp_labels: { redis_cluster: orders, check: replication_lag, priority: P2, severity: warning },
+          exp_annotations: { summary: "Replication lag: reads from a replica are stale, and a failover would lose writes.", description: "orders: About replication_lag.", headline: H., finding: F., first_step: S., worst: "true",
+            runbook_url: "http://rce:19121/runbooks/replication_lag", status_url: "http://rce:19121/clusters/orders" } }] }
       - { eval_time: 1m, alertname: RedisClusterReplicaLinkDown, exp_alerts: [] }
       - { eval_time: 0m, alertname: RedisClusterReplicaLinkDown, exp_alerts: [{
           exp_labels: { redis_cluster: orders, check: replica_link_down, priority: P2, severity: warning },
