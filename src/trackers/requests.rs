@@ -38,6 +38,7 @@ mod write_pauses;
 
 pub use command_totals::{CommandTotal, CommandTotals};
 pub(super) use command_tracker::CommandTracker;
+pub(super) use copied_keys::Samples;
 pub use facts::failure_runs::{FailedShare, FailureRun, FailureRuns, RequestKind};
 pub use facts::{
     CommandRates, ErrorLevel, FailingRedirects, Failure, NodeRequests, RequestErrors, RequestFall,

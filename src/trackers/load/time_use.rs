@@ -9,6 +9,7 @@
 use super::busy_time::{Calls, CommandReading, Counter};
 use super::facts::{Activity, CommandTime, TimeUse, Traffic};
 use crate::counters::Span;
+use crate::requests::Samples;
 use rce_cluster::model::watched_keys::key_commands::KeyCommand;
 
 /// This constant and the next ones are the rough costs of one piece of work, in microseconds.
@@ -75,8 +76,11 @@ fn is_key_read(calls: &Calls<'_>, key_reads: f64) -> bool {
 }
 
 fn list_longest(calls: &[Calls<'_>], seconds: f64, key_reads: f64) -> Vec<CommandTime> {
+    let samples =
+        Samples::count(|names| calls.iter().filter(|it| names.contains(&&**it.name)).map(|it| it.count).sum());
     let is_listed = |calls: &&Calls<'_>| {
-        let is_request = calls.name.is_request() && !is_key_read(calls, key_reads);
+        let is_own = is_key_read(calls, key_reads) || calls.count <= samples.count_most_calls(calls.name);
+        let is_request = calls.name.is_request() && !is_own;
         is_request || calls.seconds >= MIN_OVERHEAD_SHARE * seconds
     };
     let mut listed = Vec::with_capacity(calls.len());

@@ -14,6 +14,35 @@ const LOOKUPS: [(&str, &[&str]); 2] = [("dump", &["scan", "pttl", "pexpiretime"]
 /// About the fewest keys that a sample with all its calls of `SCAN` measures. The smaller samples of large clusters need fewer calls.
 const MEASURED_KEYS_PER_SAMPLE: f64 = 300.0;
 
+/// The samples of keys that exporters have taken on a node within some time.
+pub(crate) struct Samples {
+    number: f64,
+    measured_keys: f64,
+    lists_slots: bool,
+}
+
+impl Samples {
+    /// `count_calls` adds up the calls of the commands with these names.
+    pub(crate) fn count(count_calls: impl Fn(&[&str]) -> f64) -> Self {
+        // Redis 6.2 has one line for all subcommands.
+        let measured_keys = count_calls(&["memory|usage", "memory"]);
+        Self {
+            number: (measured_keys / MEASURED_KEYS_PER_SAMPLE).ceil(),
+            measured_keys,
+            lists_slots: count_calls(&["cluster|getkeysinslot"]) > 0.0,
+        }
+    }
+
+    /// The most calls of a command that the samples can explain.
+    pub(crate) fn count_most_calls(&self, name: &str) -> f64 {
+        match name {
+            "scan" if !self.lists_slots => self.measured_keys.min(self.number * MAX_SCANS as f64),
+            "pexpiretime" => self.measured_keys,
+            _ => 0.0,
+        }
+    }
+}
+
 /// Counts the copies of keys that the server has refused or redirected.
 pub(super) fn count_rejected_copies(growth: &Growth<'_>) -> f64 {
     let commands = growth.commands.iter().flatten();
@@ -27,18 +56,14 @@ pub(super) fn remove_lookups_of_tools(commands: &mut [Calls<'_>]) {
         remove_calls(commands, lookups, count_calls(commands, &[copy]));
     }
 
-    // Redis 6.2 has one line for all subcommands.
-    let measured_keys = count_calls(commands, &["memory|usage", "memory"]);
-    let samples = (measured_keys / MEASURED_KEYS_PER_SAMPLE).ceil();
-    let lists_slots = count_calls(commands, &["cluster|getkeysinslot"]) > 0.0;
-    if !lists_slots {
-        remove_calls(commands, &["scan"], measured_keys.min(samples * MAX_SCANS as f64));
+    let samples = Samples::count(|names| count_calls(commands, names));
+    for name in ["scan", "pexpiretime"] {
+        remove_calls(commands, &[name], samples.count_most_calls(name));
     }
-    remove_calls(commands, &["pexpiretime"], measured_keys);
 
     // A user without the permission has one such call rejected in a sample.
     for calls in commands.iter_mut().filter(|calls| &**calls.name == "pexpiretime") {
-        calls.rejected -= calls.rejected.min(samples);
+        calls.rejected -= calls.rejected.min(samples.number);
     }
 }
 
