@@ -32,6 +32,9 @@ pub const MIGRATION: &str = "migration/redis-exporter.rules.yml";
 /// The file name of the Alertmanager configuration, into which the receivers are inserted.
 const ALERTMANAGER: &str = "alertmanager.yml";
 
+/// The commands that give the exporter its permissions on the clusters of [`CONFIG`].
+const ACL: &str = "acl.txt";
+
 /// The configuration of the exporter. It is never replaced, because it may be the only list of the user's clusters.
 const CONFIG: &str = "config.yaml";
 
@@ -50,18 +53,16 @@ pub fn export(
     let record = ExportRecord::read(directory)?;
     let earlier =
         EarlierFiles::read(&directory.join(PROMETHEUS), &directory.join(MIGRATION), &directory.join(CONFIG));
-    let options = earlier.complete(record.options.clone()).with_changes(command, config);
+    let is_example = sources.seeds == [Export::EXAMPLE_SEED] && command.seeds.seeds.is_empty();
+    let options = earlier.complete(record.options.clone()).with_changes(command, config, is_example);
     let secrets = std::path::absolute(directory).context("cannot read the working directory")?;
     let receivers = &options.receivers;
     let target = options.target.as_deref().unwrap_or(DEFAULT_TARGET);
     let scrape = options.scrape.unwrap_or_default();
     let grafana = options.grafana_url.as_deref();
 
-    let mut texts = vec![
-        ("config.example.yaml", config::EXAMPLE.to_owned()),
-        ("acl.txt", write_acl_script(&config.clusters)),
-        (TEMPLATES_FILE, notification_templates()),
-    ];
+    let mut texts =
+        vec![("config.example.yaml", config::EXAMPLE.to_owned()), (TEMPLATES_FILE, notification_templates())];
     for &(name, text) in shipped {
         let text = match name {
             PROMETHEUS => add_exporter_url(
@@ -77,7 +78,7 @@ pub fn export(
                 configure_alertmanager(receivers, &secrets, grafana.is_some())
             }
             _ if name.starts_with("rules/") => {
-                let rules = adapt_alert_intervals(text, config);
+                let rules = adapt_alert_intervals(text, &options.raised_checks);
                 match grafana {
                     Some(url) => add_dashboard_links(&rules, url),
                     None => rules,
@@ -89,11 +90,13 @@ pub fn export(
     }
 
     let mut tasks = Vec::new();
-    let is_example = sources.seeds == [Export::EXAMPLE_SEED] && command.seeds.seeds.is_empty();
     if !is_example || !directory.join(CONFIG).exists() {
+        texts.push((ACL, write_acl_script(&config.clusters)));
         let settings;
         (settings, tasks) = config::render_annotated(&keep_listen_address(sources, config, &earlier))?;
         texts.push((CONFIG, settings));
+    } else if let Some(exported) = &earlier.config {
+        texts.push((ACL, write_acl_script(&exported.clusters)));
     }
 
     if config.web.config_file.is_some() {

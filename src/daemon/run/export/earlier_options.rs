@@ -41,6 +41,7 @@ impl EarlierFiles {
         options.target = options.target.or(target);
         options.slow_interval_seconds = options.slow_interval_seconds.or(interval);
         options.scrape = options.scrape.or(self.find_scrape());
+        options.raised_checks.extend(configured.raised_checks);
 
         if options.labels.is_empty() && options.node_labels.is_empty() {
             // All rules have the same labels, so the first rule is enough.

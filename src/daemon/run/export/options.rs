@@ -1,10 +1,11 @@
 //! The options on which the files of `export` depend. They are recorded in the directory, so that a later `export` needs no flags.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
 use crate::cli::{Export, Scrape};
+use rce_diagnosis::checks::find_check;
 use rce_output::generators::Receivers;
 use rce_polling::config::{Config, Poll, Web};
 
@@ -25,6 +26,9 @@ pub(super) struct Options {
     pub(super) exporter_url: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) grafana_url: Option<String>,
+    /// The codes of the checks whose priority is raised in any cluster.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(super) raised_checks: BTreeSet<String>,
 }
 
 impl Options {
@@ -43,11 +47,20 @@ impl Options {
         if config.poll.slow_interval != Poll::default().slow_interval {
             options.slow_interval_seconds = Some(config.poll.slow_interval.as_secs().max(1));
         }
+
+        for (code, settings) in config.clusters.iter().flat_map(|cluster| &cluster.checks) {
+            if let Some(check) = find_check(code)
+                && settings.severity.is_some_and(|severity| severity < check.severity)
+            {
+                options.raised_checks.insert(check.code.to_owned());
+            }
+        }
         options
     }
 
-    /// Replaces those options that the command line or the configuration sets.
-    pub(super) fn with_changes(&self, command: &Export, config: &Config) -> Self {
+    /// Replaces those options that the command line or the configuration sets. If the user has named no cluster,
+    /// `config` has an example, which does not show that a priority is no longer raised.
+    pub(super) fn with_changes(&self, command: &Export, config: &Config, is_example: bool) -> Self {
         let mut options = self.clone();
         let configured = Self::from_config(config);
         options.target = configured.target.or(options.target);
@@ -55,6 +68,10 @@ impl Options {
         options.scrape = command.scrape.or(options.scrape);
         options.exporter_url = command.exporter_url.clone().or(options.exporter_url);
         options.grafana_url = command.grafana_url.clone().or(options.grafana_url);
+        if !is_example {
+            options.raised_checks.clear();
+        }
+        options.raised_checks.extend(configured.raised_checks);
 
         if command.job.is_some() || !command.label.is_empty() || !command.node_label.is_empty() {
             let job = command.job.clone().map(|job| ("job".to_owned(), job));

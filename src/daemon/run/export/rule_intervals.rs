@@ -1,7 +1,6 @@
 //! Adapts the intervals of the alert rules to the priorities in the configuration.
 
-use rce_diagnosis::checks::find_check;
-use rce_polling::config::Config;
+use std::collections::BTreeSet;
 
 /// What begins a group of rules, and the line with its interval.
 const GROUP: &str = "\n  - name: ";
@@ -12,9 +11,7 @@ const SHORTEST_INTERVAL: &str = "15s";
 
 /// Gives the shortest interval to each group with a check whose priority is raised in any cluster. Its page would otherwise wait for the
 /// interval of its default priority.
-pub(super) fn adapt_alert_intervals(rules: &str, config: &Config) -> String {
-    let raised = list_raised_checks(config);
-
+pub(super) fn adapt_alert_intervals(rules: &str, raised: &BTreeSet<String>) -> String {
     let mut groups = Vec::new();
     for group in rules.split(GROUP) {
         let is_urgent = raised.iter().any(|code| group.contains(&format!("labels: {{ check: {code} }}")));
@@ -25,16 +22,4 @@ pub(super) fn adapt_alert_intervals(rules: &str, config: &Config) -> String {
         groups.push(adapted);
     }
     groups.join(GROUP)
-}
-
-fn list_raised_checks(config: &Config) -> Vec<&'static str> {
-    let mut raised = Vec::new();
-    for (code, settings) in config.clusters.iter().flat_map(|cluster| &cluster.checks) {
-        if let Some(check) = find_check(code)
-            && settings.severity.is_some_and(|severity| severity < check.severity)
-        {
-            raised.push(check.code);
-        }
-    }
-    raised
 }
