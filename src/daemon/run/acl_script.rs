@@ -53,12 +53,8 @@ fn write_cluster(cluster: &Cluster) -> String {
         text += "# If the user has ~* already, leave out the rules with %R~. On Redis 6.2, write ~ in the place of %R~.\n";
     }
 
-    let credentials = &cluster.credentials;
-    let has_password =
-        own_user.is_none() || credentials.password.is_some() || credentials.password_command.is_some();
-    let first_rules = if has_password { format!("on {PASSWORD_RULE}") } else { "on".to_owned() };
     let user = own_user.as_deref().unwrap_or(NEW_USER);
-    text + &rules.format_for_shell(&format_cluster_call(cluster), user, &first_rules)
+    text + &rules.format_for_shell(&format_cluster_call(cluster), user, &format!("on {PASSWORD_RULE}"))
 }
 
 /// The exporter's user; `None` if it is unknown, or if it may be a password in the wrong place.

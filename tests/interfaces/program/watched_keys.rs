@@ -121,7 +121,6 @@ fn print_access(seed: &str, keys: &str) -> String {
 fn access_names_the_configured_user_and_never_changes_the_default_one() {
     let named = print_access("127.0.0.1:1", "username: watcher, password: secret, tls: true, hot_keys: true");
     let unnamed = print_access("127.0.0.1:1", "password: secret");
-    let without_password = print_access("127.0.0.1:1", "username: app");
 
     let start =
         "\nredis-cli --tls --cluster call 127.0.0.1:1 ACL SETUSER watcher on \">${MONITOR_PASSWORD:?}\" ";
@@ -130,7 +129,6 @@ fn access_names_the_configured_user_and_never_changes_the_default_one() {
     }
     assert!(!named.contains("reset") && named.split_whitespace().count() < 200, "{named}");
     assert!(unnamed.contains("SETUSER monitor on") && !unnamed.contains("default"), "{unnamed}");
-    assert!(without_password.contains("SETUSER app on \\\n"), "{without_password}");
 }
 
 #[test]
