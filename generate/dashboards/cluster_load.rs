@@ -139,8 +139,9 @@ fn build_peak_table() -> Panel {
 
 /// The query for the share of the waits up to a bound of their histogram, in seconds.
 fn find_share_within(bound: &str) -> String {
-    let within = read_slow_rate(&format!(r#"@node_ping_seconds_bucket{{le="{bound}"}}"#));
-    format!("{} / {} >= 0", sum(ALL, within), sum(ALL, read_slow_rate("@node_ping_seconds_count")))
+    let count = |series: &str| sum(ALL, max(NODE, read_slow_rate(series)));
+    let within = count(&format!(r#"@node_ping_seconds_bucket{{le="{bound}"}}"#));
+    format!("{within} / {} >= 0", count("@node_ping_seconds_count"))
 }
 
 pub(super) fn list_details() -> Vec<Panel> {

@@ -151,6 +151,8 @@ fn metrics_exist() {
     for histogram in list_names("| histogram |") {
         names.extend(["", "_bucket", "_count", "_sum"].map(|suffix| format!("{histogram}{suffix}")));
     }
+    // The changelog has the step for those who have used this metric.
+    names.insert("rediscluster_node_probe_duration_seconds".to_owned());
     let exists = |word: &str| match word.strip_suffix('_') {
         Some(_) => names.iter().any(|name| name.starts_with(word)),
         None => names.contains(word),

@@ -76,8 +76,9 @@ fn is_key_read(calls: &Calls<'_>, key_reads: f64) -> bool {
 }
 
 fn list_longest(calls: &[Calls<'_>], seconds: f64, key_reads: f64) -> Vec<CommandTime> {
-    let samples =
-        Samples::count(|names| calls.iter().filter(|it| names.contains(&&**it.name)).map(|it| it.count).sum());
+    let samples = Samples::count(|names| {
+        calls.iter().filter(|it| names.contains(&&**it.name)).map(|it| it.count).sum()
+    });
     let is_listed = |calls: &&Calls<'_>| {
         let is_own = is_key_read(calls, key_reads) || calls.count <= samples.count_most_calls(calls.name);
         let is_request = calls.name.is_request() && !is_own;

@@ -231,7 +231,7 @@ fn table_states_that_no_problem_is_open_only_if_that_is_known() {
 }
 
 #[test]
-fn totals_count_a_pair_once_and_no_keys_of_replicas() {
+fn totals_count_a_pair_once_and_no_data_of_replicas() {
     let mut input = Vec::new();
     for exporter in ["a", "b"] {
         for (node, slots) in [("m1", 8192), ("m2", 8192), ("r1", 0)] {
@@ -243,7 +243,7 @@ fn totals_count_a_pair_once_and_no_keys_of_replicas() {
         }
     }
 
-    for (name, total) in [("keys", 20.0), ("memory", 30.0), ("clients", 30.0)] {
+    for (name, total) in [("keys", 20.0), ("memory", 20.0), ("clients", 30.0)] {
         assert_rows(&format!("cluster: Total {name} A"), &input, &[("", total)]);
     }
 }

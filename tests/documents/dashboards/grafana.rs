@@ -55,7 +55,11 @@ fn legends_have_values_and_the_worst_series_first() {
         assert_eq!(legend["showLegend"], true, "{at}");
         assert_eq!(legend["displayMode"], "table", "{at}");
         assert_eq!(legend["sortBy"], title, "{at}");
-        assert_eq!(list(&legend["calcs"]), ["last", &title.to_lowercase()], "{at}");
+        // A command's series ends when the command is no longer called, so its last value can be old.
+        let has_last = !["Duration by command, p99", "Time by command", "Costliest command by node"]
+            .contains(&text(&panel.json["title"]));
+        let columns = ["last", &title.to_lowercase()];
+        assert_eq!(list(&legend["calcs"]), &columns[usize::from(!has_last)..], "{at}");
 
         // `VizLayout.tsx` gives a legend 35 % of the height. That is two series in the lowest graphs.
         assert!(panel.json["gridPos"]["h"].as_u64().is_some_and(|height| height >= 7), "{at}");

@@ -6,9 +6,9 @@ use super::file::{Dashboard, Panel, all_dashboards, text};
 use common::real_servers::available;
 use common::tools::run;
 
-/// Whether a query has the min step 30 s with any scrapes. These are the quantiles, and the hit rate of the cluster.
+/// Whether a query has the min step 30 s with any scrapes. These are the queries of histograms, and the hit rate of the cluster.
 pub(super) fn has_fixed_step(query: &str) -> bool {
-    query.contains("histogram_quantile(") || query.starts_with("1 / (1 + sum(")
+    query.contains("_bucket{") || query.starts_with("1 / (1 + sum(")
 }
 
 /// Grafana makes `$__rate_interval` at least four times as long as the min step of the query.

@@ -125,7 +125,8 @@ fn reads_of_watched_keys_are_no_change_but_the_same_commands_of_an_application_a
 #[test]
 fn scans_of_a_sample_are_not_among_the_costliest_commands_but_those_of_an_application_are() {
     let is_listed = |scans| {
-        let work = [Calls("memory|usage", 500.0, 0.001), Calls("scan", scans, 0.01), Calls("get", 100.0, 0.001)];
+        let work =
+            [Calls("memory|usage", 500.0, 0.001), Calls("scan", scans, 0.01), Calls("get", 100.0, 0.001)];
         let poll = Workload::new().poll(&work, 8).0;
         let loads = (0..poll.view.members.len()).filter_map(|index| poll.history.loads.get(index));
         let mut commands = loads.filter_map(|load| load.time_use.as_ref()).flat_map(|time| &time.commands);
