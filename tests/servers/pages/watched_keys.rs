@@ -43,6 +43,7 @@ fn stuck_group_and_group_with_unknown_lag_come_before_healthy_groups() {
     groups.push(ConsumerGroup {
         pending: Some(3),
         oldest_pending_age: Some(900.0),
+        stalled_seconds: 900.0,
         ..build_group("stuck", None)
     });
 

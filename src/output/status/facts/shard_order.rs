@@ -18,6 +18,8 @@ const LEVEL_FACTOR: f64 = 4.0;
 enum Source {
     /// The recent peak of the shard's chart.
     Peak(Figure),
+    /// The value of the last poll, which counts even if all shards have had a higher peak.
+    Latest(Figure),
     /// The highest value of the shard's nodes.
     Node(fn(&NodeFacts<'_>) -> Option<f64>),
 }
@@ -30,11 +32,12 @@ struct Measure {
     least: f64,
 }
 
-const MEASURES: [Measure; 10] = [
+const MEASURES: [Measure; 11] = [
     Measure { source: Source::Node(|node| Some(node.wait?.p99.seconds)), factor: 3.0, least: 0.015 },
     Measure { source: Source::Peak(Figure::ShardBusy), factor: 3.0, least: 0.04 },
     Measure { source: Source::Peak(Figure::Failed), factor: 3.0, least: 0.01 },
     Measure { source: Source::Peak(Figure::Requests), factor: 3.0, least: 100.0 },
+    Measure { source: Source::Latest(Figure::Requests), factor: 3.0, least: 100.0 },
     Measure { source: Source::Peak(Figure::SentBytes), factor: 3.0, least: 3e6 },
     Measure { source: Source::Node(|node| Some(node.signals.memory?.used as f64)), factor: 1.4, least: 30e6 },
     Measure { source: Source::Node(|node| node.signals.memory?.share()), factor: 1.4, least: 0.3 },
@@ -57,8 +60,9 @@ pub(super) fn list_levels(result: &PollResult, shards: &[ShardNodes<'_>]) -> Vec
 
     let mut levels = vec![0; shards.len()];
     for measure in &MEASURES {
-        let read = |((_, nodes), points): (&ShardNodes<'_>, &Vec<Point>)| match measure.source {
+        let read = |((name, nodes), points): (&ShardNodes<'_>, &Vec<Point>)| match measure.source {
             Source::Peak(figure) => Point::find_peak(points, figure),
+            Source::Latest(figure) => series.find_latest(name).get(figure),
             Source::Node(read) => nodes.iter().filter_map(|node| read(node)).reduce(f64::max),
         };
         let values = Vec::from_iter(shards.iter().zip(&points).map(|shard| read(shard).unwrap_or(0.0)));
