@@ -94,7 +94,7 @@ fn needs_no_flags_again_and_loses_no_cluster() {
     assert_eq!(config["receivers"][4], serde_json::json!({ "name": "planned-work" }));
 
     let output = export(dir.path(), ". 127.0.0.1:2 --receiver P1=teams").1;
-    assert!(output.contains("Renewed: alertmanager.yml\n"), "{output}");
+    assert!(output.contains("Renewed: alertmanager.yml, acl.txt\n"), "{output}");
     assert!(output.contains("P2 alerts go to nobody"), "{output}");
     assert!(read(dir.path(), "config.yaml").contains(":1"));
     assert!(read(dir.path(), "config.yaml.new").contains(":2"));

@@ -113,9 +113,10 @@ fn no_alert_is_pending_and_each_node_refuses_once() {
     let exporter =
         Exporter::with_file(&format!("poll: {{slow_interval: 1s, sweep_interval: 2s}}\n{clusters}"));
 
-    let health = include_str!("../../../alerts/health.rules.yml").replace("interval: ", "interval: 1s # ");
+    let health = include_str!("../../../alerts/health.rules.yml");
     let (_, own) = include_str!("../../../alerts/exporter.rules.yml").split_once("\ngroups:\n").unwrap();
-    let prometheus = Prometheus::with_rules(&[("exporter", &exporter.address)], &format!("{health}{own}"));
+    let rules = format!("{health}{own}").replace("interval: ", "interval: 1s # ");
+    let prometheus = Prometheus::with_rules(&[("exporter", &exporter.address)], &rules);
 
     await_that("Prometheus has 15 scrapes", || {
         prometheus.is_one("count_over_time(rediscluster_up[5m]) >= bool 15")
