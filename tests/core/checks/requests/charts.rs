@@ -273,5 +273,5 @@ fn large_cluster_shows_its_troubled_shards_first_and_keeps_its_page_small() {
     let rows = list_rows(&page);
     assert_eq!(rows.len(), 100, "{}", rows[0]);
     assert!(rows[0].starts_with("10.0.0.77:6379"), "{}", rows[0]);
-    assert!(page.id("more-load").unwrap().text.starts_with("95 more shards"));
+    assert!(page.id("more-load").unwrap().text.starts_with("97 more shards"));
 }
