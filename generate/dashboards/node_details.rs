@@ -29,6 +29,7 @@ pub(super) fn list_load() -> Vec<Panel> {
                  the exporter.",
             )
             .series("{{command}}", peak("command", "@node_command_time_ratio"))
+            .without_last_value()
             .runbooks(&["node_saturated"])
             .width(6),
         graph("Time by activity", PERCENT)
