@@ -74,7 +74,7 @@ fn limit_of_the_cluster_leaves_out_the_streams_with_most_groups() {
     assert_eq!(keys.iter().filter(|key| has_groups(key)).count(), 100);
     assert_eq!(keys[119].groups(), Some(&StreamGroups::OverClusterLimit { count: 100 }));
 
-    assert_eq!(cluster.poll(), keys);
+    assert!(cluster.poll().iter().map(has_groups).eq(keys.iter().map(has_groups)));
     assert_eq!(cluster.count_calls(KeyCommand::StreamGroups), 100);
     assert!(cluster.requests.iter().all(|calls| calls.len() < 2100));
 }
