@@ -39,8 +39,8 @@ fn change(reply: &mut Reply, other: &Reply, random: &mut Dice, bytes: Bytes) {
         2 => *reply = Reply::error("ERR unknown command"),
         3 => *reply = Reply::Int(NUMBERS[random.below(NUMBERS.len())]),
         _ => match reply {
-            Reply::Bulk(text) => *text = changed(text, bytes).into(),
-            Reply::Status(text) => *reply = Reply::Bulk(changed(text.as_bytes(), bytes).into()),
+            Reply::Bulk(text) => *text = changed(text, bytes),
+            Reply::Status(text) => *reply = Reply::Bulk(changed(text.as_bytes(), bytes)),
             Reply::Int(number) => *number = number.wrapping_add(NUMBERS[random.below(NUMBERS.len())]),
             Reply::Array(items) => rearrange(items, other, random),
             Reply::Error { .. } | Reply::Nil => *reply = other.clone(),

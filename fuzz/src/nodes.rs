@@ -22,7 +22,7 @@ const CLUSTER_NODES: &str =
 
 /// Parses the input as `INFO` replies of two polls, and as `CLUSTER INFO` replies.
 pub fn info(bytes: &[u8]) -> Outcome {
-    let texts = two(bytes).map(|text| Reply::Bulk(text.into()));
+    let texts = two(bytes).map(|text| Reply::Bulk(text.to_vec()));
     let as_info = |text: &Reply| with(&["info", "info_commandstats", "info_latencystats"], text);
     let as_cluster_info = |text: &Reply| with(&["cluster_info"], text);
 
@@ -47,7 +47,7 @@ pub fn info(bytes: &[u8]) -> Outcome {
 
 /// Parses the input as `CLUSTER NODES` replies of two polls.
 pub fn cluster_nodes(bytes: &[u8]) -> Outcome {
-    let replies = two(bytes).map(|text| with(&["cluster_nodes"], &Reply::Bulk(text.into())));
+    let replies = two(bytes).map(|text| with(&["cluster_nodes"], &Reply::Bulk(text.to_vec())));
     let snapshot = read_twice(&replies);
 
     assert!(snapshot.info.is_ok(), "the healthy INFO is refused");

@@ -207,7 +207,7 @@ fn parse_text_file(bytes: Vec<u8>, shape: ReplyFormat) -> Option<Reply> {
         | ReplyFormat::ClusterInfo
         | ReplyFormat::NodeRows
         | ReplyFormat::ClientRows
-        | ReplyFormat::Id => Some(Reply::Bulk(bytes.into())),
+        | ReplyFormat::Id => Some(Reply::Bulk(bytes)),
     }
 }
 

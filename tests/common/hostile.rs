@@ -94,17 +94,17 @@ pub fn replies_with(text: &[u8]) -> Vec<Replies> {
         head.extend(b"\r\n");
         info.splice(0..0, head);
 
-        put(replies, CommandId::Info, Reply::Bulk(info.into()));
+        put(replies, CommandId::Info, Reply::Bulk(info));
         // CLUSTER INFO has no free text. Invalid UTF-8 would make the whole reply invalid.
         if std::str::from_utf8(&cluster).is_ok() {
-            put(replies, CommandId::ClusterInfo, Reply::Bulk(cluster.into()));
+            put(replies, CommandId::ClusterInfo, Reply::Bulk(cluster));
         }
-        put(replies, CommandId::CommandStats, Reply::Bulk(commands.into()));
-        put(replies, CommandId::LatencyStats, Reply::Bulk(latencies.into()));
-        put(replies, CommandId::ShardId, Reply::Bulk(text.into()));
+        put(replies, CommandId::CommandStats, Reply::Bulk(commands));
+        put(replies, CommandId::LatencyStats, Reply::Bulk(latencies));
+        put(replies, CommandId::ShardId, Reply::Bulk(text.to_vec()));
 
         let event =
-            || Reply::Array(vec![Reply::Bulk(text.into()), Reply::Int(1), Reply::Int(2), Reply::Int(3)]);
+            || Reply::Array(vec![Reply::Bulk(text.to_vec()), Reply::Int(1), Reply::Int(2), Reply::Int(3)]);
         put(replies, CommandId::LatencyLatest, Reply::Array(vec![event(), event()]));
     }
     all

@@ -1,12 +1,10 @@
 //! A reply in RESP2, the Redis protocol, before its content is parsed.
 
-mod bulk_bytes;
 mod bulk_text;
 mod decoder;
 
 use std::fmt::Display;
 
-pub use bulk_bytes::BulkBytes;
 pub use decoder::{DecodeError, ReplyDecoder};
 
 /// One reply of a server.
@@ -24,7 +22,7 @@ pub enum Reply {
     /// `:1`
     Int(i64),
     /// `$n` bytes
-    Bulk(BulkBytes),
+    Bulk(Vec<u8>),
     /// `*n` replies
     Array(Vec<Reply>),
     /// `$-1`, `*-1`
@@ -130,7 +128,7 @@ mod tests {
             redis::Value::Okay => Reply::Status("OK".to_owned()),
             redis::Value::SimpleString(text) => Reply::Status(text),
             redis::Value::Int(number) => Reply::Int(number),
-            redis::Value::BulkString(bytes) => Reply::Bulk(bytes.into()),
+            redis::Value::BulkString(bytes) => Reply::Bulk(bytes),
             redis::Value::Array(items) => Reply::Array(items.into_iter().map(from_value).collect()),
             redis::Value::ServerError(error) => Reply::Error {
                 code: error.code().to_owned(),

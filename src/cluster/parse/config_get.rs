@@ -46,7 +46,7 @@ mod tests {
 
     fn parse(pairs: &[(&str, &str)]) -> NodeSnapshot {
         let texts = pairs.iter().flat_map(|(name, value)| [name, value]);
-        let reply = Arc::new(Reply::Array(texts.map(|text| Reply::Bulk(text.as_bytes().into())).collect()));
+        let reply = Arc::new(Reply::Array(texts.map(|text| Reply::Bulk(text.as_bytes().to_vec())).collect()));
         let sent_at = MonotonicTime::default();
         let mut replies = Replies::new(Target::Unix("/node".into()), sent_at);
         replies.command_replies =

@@ -104,7 +104,7 @@ impl Anonymiser {
             // A cluster of 200 nodes has a million values about its links, and only the ids among them are private.
             Reply::Bulk(bytes) if command == CommandId::ClusterLinks && !substitutes::is_id(bytes) => {}
             Reply::Bulk(bytes) => {
-                *bytes = self.anonymise_text(command, &String::from_utf8_lossy(bytes)).into();
+                *bytes = self.anonymise_text(command, &String::from_utf8_lossy(bytes)).into_bytes();
             }
             Reply::Status(_) | Reply::Int(_) | Reply::Nil => {}
         }

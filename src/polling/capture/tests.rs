@@ -51,9 +51,9 @@ fn prefers_raw_replies_to_text_files() {
     assert_eq!(replies.error, None);
 
     assert_eq!(reply(CommandId::Ping), Some(Reply::Status("PONG".into())));
-    assert_eq!(reply(CommandId::Info), Some(Reply::Bulk("# Server\r\nloading:0\r\n".into())));
+    assert_eq!(reply(CommandId::Info), Some(Reply::Bulk(b"# Server\r\nloading:0\r\n".to_vec())));
     assert_eq!(replies.reply_to(CommandId::Info).unwrap().sent_at, MonotonicTime(5_002_000));
-    assert_eq!(reply(CommandId::ClusterNodes), Some(Reply::Bulk("abc".into())));
+    assert_eq!(reply(CommandId::ClusterNodes), Some(Reply::Bulk(b"abc".to_vec())));
     let refused = reply(CommandId::ShardId).unwrap();
     assert_eq!(refused, Reply::error("ERR unknown subcommand 'MYSHARDID'. Try CLUSTER HELP."));
     let setting = |text: &str| Reply::Bulk(text.into());
@@ -162,10 +162,7 @@ fn reads_what_it_has_written() {
                 sent_at: queried_at.plus(Duration::from_micros(command as u64)),
                 duration: Duration::from_micros(99),
                 reply: Arc::new(if command == CommandId::ConfigGet {
-                    Reply::Array(vec![
-                        Reply::Bulk("save".into()),
-                        Reply::Bulk(b"\r\n\x00\xff".to_vec().into()),
-                    ])
+                    Reply::Array(vec![Reply::Bulk(b"save".to_vec()), Reply::Bulk(b"\r\n\x00\xff".to_vec())])
                 } else {
                     Reply::Int(i64::from(command as u8))
                 }),
@@ -253,7 +250,7 @@ fn anonymised<const N: usize>(replies: [(CommandId, Reply); N]) -> Vec<CommandRe
 
 #[test]
 fn anonymised_replies_have_no_names_of_keys() {
-    let keys = || Reply::Array(vec![Reply::Bulk("secret:key".into())]);
+    let keys = || Reply::Array(vec![Reply::Bulk(b"secret:key".to_vec())]);
     let replies = anonymised([(CommandId::Ping, keys()), (CommandId::HotKeys, keys())]);
     assert_eq!(replies.iter().map(|reply| reply.command).collect::<Vec<_>>(), [CommandId::Ping]);
 }
@@ -263,7 +260,7 @@ fn anonymises_listeners_and_text_that_is_not_utf8() {
     let info = b"# Server\r\nexecutable:/srv/k\xfcnstler/redis-server\r\nlistener0:name=tcp,bind=10.9.8.7,port=1\r\n\
         listener1:name=unix,bind=/srv/k\xfcnstler/socket\r\nmaster_host:10.1.2.3\r\n";
 
-    let [reply] = &anonymised([(CommandId::Info, Reply::Bulk(info.to_vec().into()))])[..] else {
+    let [reply] = &anonymised([(CommandId::Info, Reply::Bulk(info.to_vec()))])[..] else {
         panic!("one reply")
     };
 

@@ -34,6 +34,6 @@ mod tests {
     #[test]
     fn shows_only_the_first_bytes() {
         assert_eq!(excerpt(b"a\x00\xff\""), r#""a\x00\xff\"""#);
-        assert!(describe(&Reply::Bulk(vec![b'x'; 10_000].into())).len() < 120);
+        assert!(describe(&Reply::Bulk(vec![b'x'; 10_000])).len() < 120);
     }
 }

@@ -97,7 +97,7 @@ pub(super) fn collect_keys(
             (Some(Reply::Bulk(value)), Some(Reply::Int(time))) => {
                 let expires_at = u64::try_from(time).map_or(0, |time| start + time);
                 let memory = (*bytes > 0).then_some(*bytes);
-                keys.push(SavedKey { name: name.clone(), expires_at, value: value.into_vec(), memory });
+                keys.push(SavedKey { name: name.clone(), expires_at, value, memory });
             }
             _ => return Err(server.reject_reply("DUMP")),
         }

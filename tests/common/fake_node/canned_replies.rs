@@ -12,7 +12,7 @@ use crate::simulated_cluster::Cluster;
 pub type CannedReplies = BTreeMap<String, Reply>;
 
 fn bulk(text: &str) -> Reply {
-    Reply::Bulk(text.as_bytes().into())
+    Reply::Bulk(text.as_bytes().to_vec())
 }
 
 /// The replies of a primary in a healthy cluster. Its node table has only loopback addresses, because a poll connects to them.

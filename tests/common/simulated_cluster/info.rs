@@ -168,7 +168,7 @@ impl Cluster {
 }
 
 pub(super) fn bulk(value: impl ToString) -> Reply {
-    Reply::Bulk(value.to_string().into())
+    Reply::Bulk(value.to_string().into_bytes())
 }
 
 /// CLUSTER LINKS with two idle links to every peer. Parsers only add them up, so all nodes may reply with the same list.

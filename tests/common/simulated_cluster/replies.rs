@@ -132,7 +132,7 @@ impl Cluster {
             return Arc::new(Reply::error(&error));
         }
 
-        let text = |text: String| Arc::new(Reply::Bulk(text.into()));
+        let text = |text: String| Arc::new(Reply::Bulk(text.into_bytes()));
         let at = self.clock_of(node).0;
         match command_id {
             CommandId::Ping => Arc::new(Reply::Status("PONG".to_owned())),

@@ -74,12 +74,14 @@ impl RunningCluster {
     pub(super) fn write_reply(&mut self, number: usize, words: &[&str], out: &mut Vec<u8>) {
         let reply = match words {
             ["PING"] => Reply::Status("PONG".to_owned()),
-            ["PING", mark] => Reply::Bulk(mark.as_bytes().into()),
+            ["PING", mark] => Reply::Bulk(mark.as_bytes().to_vec()),
             ["AUTH" | "CLIENT", ..] => Reply::Status("OK".to_owned()),
             ["CLUSTER", "COUNTKEYSINSLOT", _] => Reply::Int(KEYS_PER_SLOT as i64),
             ["CLUSTER", "LINKS"] => return out.extend_from_slice(&self.links),
             ["DBSIZE"] => Reply::Int(self.workload(number).keys as i64),
-            ["INFO", "commandstats"] => Reply::Bulk(self.workload(number).format_command_stats().into()),
+            ["INFO", "commandstats"] => {
+                Reply::Bulk(self.workload(number).format_command_stats().into_bytes())
+            }
             ["LATENCY", "HISTOGRAM", commands @ ..] => self.workload(number).list_histograms(commands),
             ["SLOWLOG", "GET", _] => Reply::Array(Vec::new()),
             _ => match CommandId::ALL.into_iter().find(|command| command.definition().args == words) {

@@ -206,11 +206,12 @@ fn add_optional_replies(replies: &mut Replies, calls: &str) {
             let text = String::from_utf8(text.to_vec()).unwrap();
             let missing = fields(reply.command).filter(|field| !text.contains(&format!("{field}:")));
             let added: String = missing.map(|field| format!("{field}:1\r\n")).collect();
-            reply.reply = Arc::new(Reply::Bulk((text + &added).into()));
+            reply.reply = Arc::new(Reply::Bulk((text + &added).into_bytes()));
         }
 
         if reply.command == CommandId::LatencyLatest {
-            let event = [Reply::Bulk("fork".into()), Reply::Int(1_760_000_000), Reply::Int(5), Reply::Int(9)];
+            let event =
+                [Reply::Bulk(b"fork".to_vec()), Reply::Int(1_760_000_000), Reply::Int(5), Reply::Int(9)];
             reply.reply = Arc::new(Reply::Array(vec![Reply::Array(event.to_vec())]));
         }
     }

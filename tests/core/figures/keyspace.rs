@@ -150,7 +150,7 @@ impl Primary<'_> {
         let Keyspace { keys, by_slot, .. } = self.keyspace;
         let read_number = |index: usize| str::from_utf8(&arguments[index]).unwrap().parse::<usize>().unwrap();
         let find_key = || keys.get(&hash_name(&arguments[0]));
-        let to_name = |key: &Key| Reply::Bulk(key.name.clone().into());
+        let to_name = |key: &Key| Reply::Bulk(key.name.clone());
 
         match id {
             CommandId::DbSize => {
@@ -166,7 +166,7 @@ impl Primary<'_> {
                     keys.range(read_number(0) as u64..).filter(|(_, key)| self.slots.contains(key.slot));
                 let names = own.by_ref().take(read_number(2)).map(|(_, key)| to_name(key)).collect();
                 let cursor = own.next().map_or(0, |(hash, _)| *hash);
-                Reply::Array(vec![Reply::Bulk(cursor.to_string().into()), Reply::Array(names)])
+                Reply::Array(vec![Reply::Bulk(cursor.to_string().into_bytes()), Reply::Array(names)])
             }
             CommandId::MemoryUsage => find_key().map_or(Reply::Nil, |key| Reply::Int(key.bytes as i64)),
             CommandId::ExpiryTime => {

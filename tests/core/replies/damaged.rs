@@ -30,8 +30,8 @@ fn arbitrary_reply() -> impl Strategy<Value = Reply> {
         any::<String>().prop_map(Reply::Status),
         (any::<String>(), any::<String>()).prop_map(|(code, text)| Reply::Error { code, text }),
         any::<i64>().prop_map(Reply::Int),
-        vec(any::<u8>(), 0..200).prop_map(|bytes| Reply::Bulk(bytes.into())),
-        "[ :@,\\[\\]<>\r\n0-9a-f-]{0,300}".prop_map(|text| Reply::Bulk(text.into())),
+        vec(any::<u8>(), 0..200).prop_map(Reply::Bulk),
+        "[ :@,\\[\\]<>\r\n0-9a-f-]{0,300}".prop_map(|text| Reply::Bulk(text.into_bytes())),
         Just(Reply::Nil),
     ];
     leaf.prop_recursive(3, 24, 8, |inner| vec(inner, 0..8).prop_map(Reply::Array))
@@ -41,11 +41,11 @@ fn arbitrary_reply() -> impl Strategy<Value = Reply> {
 fn damage(reply: &Reply, at: Index, cut: usize, bytes: &[u8]) -> Reply {
     match reply {
         Reply::Bulk(text) => {
-            let mut text = text.to_vec();
+            let mut text = text.clone();
             let start = at.index(text.len() + 1);
             let end = (start + cut).min(text.len());
             text.splice(start..end, bytes.iter().copied());
-            Reply::Bulk(text.into())
+            Reply::Bulk(text)
         }
         Reply::Array(items) => {
             let mut items = items.clone();

@@ -58,12 +58,12 @@ fn a_node_that_names_without_end_is_cut_off() {
     for number in 0..60_000 {
         cluster.extend(format!("cluster_stats_messages_t{number}_sent:1\r\n").into_bytes());
         commands.extend(format!("cmdstat_c{number}:calls=1,usec=1\r\n").into_bytes());
-        let name = Reply::Bulk(format!("e{number}").into());
+        let name = Reply::Bulk(format!("e{number}").into_bytes());
         events.push(Reply::Array(vec![name, Reply::Int(1), Reply::Int(1), Reply::Int(1)]));
     }
 
-    put(&mut replies[0], CommandId::ClusterInfo, Reply::Bulk(cluster.into()));
-    put(&mut replies[0], CommandId::CommandStats, Reply::Bulk(commands.into()));
+    put(&mut replies[0], CommandId::ClusterInfo, Reply::Bulk(cluster));
+    put(&mut replies[0], CommandId::CommandStats, Reply::Bulk(commands));
     put(&mut replies[0], CommandId::LatencyLatest, Reply::Array(events));
 
     let result = analyze_replies(&replies, AddressTranslator::default(), 1);

@@ -194,7 +194,7 @@ fn replies(answers: Vec<(CommandId, Reply)>) -> Replies {
 }
 
 fn parse_node_table(text: String, tables: &mut ParseCache) -> ClusterNodes {
-    let reply = Reply::Bulk(text.into());
+    let reply = Reply::Bulk(text.into_bytes());
     parse::parse_replies(&replies(vec![(CommandId::ClusterNodes, reply)]), tables).cluster_nodes.unwrap()
 }
 

@@ -32,7 +32,8 @@ async fn assert_finding(seed: String, flags: &[(&str, &str)], wanted: &str) {
 
 #[tokio::test]
 async fn server_without_cluster_commands_is_named_by_its_info() {
-    let info = |line: &str| Reply::Bulk(format!("# Server\r\nredis_version:7.2.4\r\n{line}\r\n").into());
+    let info =
+        |line: &str| Reply::Bulk(format!("# Server\r\nredis_version:7.2.4\r\n{line}\r\n").into_bytes());
     for (info, wanted) in [
         (info("redis_mode:sentinel"), "is a Sentinel"),
         (info("server_mode:sentinel"), "is a Sentinel"),

@@ -151,7 +151,7 @@ impl ShownCluster {
             "INFO" => self.info(text),
             _ => return reply,
         };
-        Reply::Bulk(text.into())
+        Reply::Bulk(text.into_bytes())
     }
 
     fn cluster_nodes(&self, endpoint: usize, text: &str) -> String {

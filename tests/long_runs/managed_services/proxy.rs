@@ -101,7 +101,7 @@ fn connect(cluster: &ShownCluster, endpoint: usize) -> Option<TcpStream> {
 
 /// Sends one request to a node and reads the reply.
 fn exchange(node: &mut TcpStream, words: &[String]) -> Result<Reply, Error> {
-    let words = words.iter().map(|word| Reply::Bulk(word.clone().into()));
+    let words = words.iter().map(|word| Reply::Bulk(word.clone().into_bytes()));
     let mut bytes = Vec::new();
     Reply::Array(words.collect()).write_resp(&mut bytes);
     node.write_all(&bytes)?;

@@ -38,7 +38,7 @@ fn list_plain_cases() -> Vec<Case> {
     let protected = || FakeNode::healthy().password("right");
     let in_mode = |mode: &str| {
         let info = format!("# Server\r\nredis_version:7.2.4\r\nredis_mode:{mode}\r\n");
-        faulty(Fault::Lacks("CLUSTER")).set_reply("INFO", Reply::Bulk(info.into()))
+        faulty(Fault::Lacks("CLUSTER")).set_reply("INFO", Reply::Bulk(info.into_bytes()))
     };
     vec![
         (cluster(), faulty(Fault::Refuse), ErrorCause::ConnectionRefused),

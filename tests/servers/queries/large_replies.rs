@@ -41,7 +41,7 @@ async fn keeps_a_short_info_of_a_server_with_many_error_codes() {
     let codes: String = (0..100_000).map(|id| format!("errorstat_last_{id:032}:count=2\r\n")).collect();
     let long = short.replace("# Errorstats\r\n", &format!("# Errorstats\r\n{codes}"));
     assert!(long.len() > 4 << 20);
-    node.set_reply("INFO", Reply::Bulk(long.into()));
+    node.set_reply("INFO", Reply::Bulk(long.into_bytes()));
 
     let replies = client.query().await;
 
@@ -53,7 +53,7 @@ async fn keeps_a_short_info_of_a_server_with_many_error_codes() {
 #[tokio::test]
 async fn optional_reply_that_is_too_large_is_left_out_and_the_node_stays_up() {
     let node = FakeNode::healthy().spawn().await;
-    node.set_reply("ACL USERS", Reply::Array(vec![Reply::Bulk(vec![b'u'; 1 << 20].into()); 17]));
+    node.set_reply("ACL USERS", Reply::Array(vec![Reply::Bulk(vec![b'u'; 1 << 20]); 17]));
     let mut client = TestClient::with_timeout(cluster(), node.target(), Duration::from_secs(20));
 
     for _ in 0..2 {

@@ -28,7 +28,7 @@ pub(super) fn parse_parts(parts: &[Part], address: Address, number: usize) -> No
     let mut replies = Replies::new(Target::Tcp(address), sent_at);
     for (command, text) in texts {
         let Some(text) = text else { continue };
-        let reply = Arc::new(Reply::Bulk(text.into()));
+        let reply = Arc::new(Reply::Bulk(text.into_bytes()));
         replies.command_replies.push(CommandReply { command, sent_at, duration, reply });
     }
 

@@ -75,7 +75,7 @@ impl ReplyDecoder {
                 Some(text) if line.is_empty() => {
                     let text = text.finish();
                     self.add_memory(text.len());
-                    Some(Reply::Bulk(text.into()))
+                    Some(Reply::Bulk(text))
                 }
                 Some(_) => return Err(DecodeError::Malformed),
                 None => self.begin_reply(&line, input)?,
@@ -140,7 +140,7 @@ impl ReplyDecoder {
                     self.check_memory(text.len() + 2)?;
                     self.add_memory(text.len());
                     *input = more;
-                    return Ok(Some(Reply::Bulk(text.into())));
+                    return Ok(Some(Reply::Bulk(text.to_vec())));
                 }
 
                 self.text = Some(BulkText::new(length?, self.arrays.is_empty() && !self.reads_values));
@@ -240,7 +240,7 @@ mod tests {
             assert_eq!(decode(bytes.as_bytes(), 100, 1000), Err(DecodeError::TooLarge), "{bytes:.40}");
         }
 
-        assert_eq!(decode(b"$5\r\nabcde\r\n", 3, 10), Ok(vec![Reply::Bulk("abcde".into())]));
+        assert_eq!(decode(b"$5\r\nabcde\r\n", 3, 10), Ok(vec![Reply::Bulk(b"abcde".to_vec())]));
     }
 
     #[test]
@@ -266,7 +266,7 @@ mod tests {
             "# Errorstats\r\nerrorstat_ERRORSTATS_DISABLED:count=1\r\nerrorstat_OOM:count=7\r\n{scripts}# Keyspace\r\n"
         );
         let mut bytes = Vec::new();
-        Reply::Bulk(info.clone().into()).write_resp(&mut bytes);
+        Reply::Bulk(info.clone().into_bytes()).write_resp(&mut bytes);
         let kept = info.replace(&scripts, "") + "errorstat_other:count=100\r\n";
 
         for piece in [1, 7, 100, 10_000] {

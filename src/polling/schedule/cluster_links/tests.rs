@@ -22,7 +22,7 @@ fn target(node: usize) -> Target {
 fn node(node: usize, memory: u64) -> NodeSnapshot {
     let info = format!("run_id:a\r\nmem_cluster_links:{memory}\r\n");
     let took = Duration::ZERO;
-    let reply = Arc::new(Reply::Bulk(info.into()));
+    let reply = Arc::new(Reply::Bulk(info.into_bytes()));
     let answers = vec![CommandReply {
         command: CommandId::Info,
         sent_at: MonotonicTime::default(),

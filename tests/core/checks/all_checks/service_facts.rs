@@ -24,7 +24,7 @@ fn change_lines(
     for reply in changed.filter(|reply| reply.command == command) {
         let text = reply.reply.text().unwrap();
         let lines = text.lines().filter_map(|line| Some(change(line)? + "\r\n"));
-        reply.reply = Arc::new(Reply::Bulk(lines.collect::<String>().into()));
+        reply.reply = Arc::new(Reply::Bulk(lines.collect::<String>().into_bytes()));
     }
 
     replies

@@ -162,7 +162,7 @@ fn counts_that_are_read_later_find_the_keys_before_the_fall() {
     let mut replies = timeline.advance(&with_keys(healthy(), &SHARD, 600)).replies();
     let stats =
         replies[0].command_replies.iter_mut().find(|it| it.command == CommandId::CommandStats).unwrap();
-    stats.reply = Arc::new(Reply::Bulk("# Commandstats\r\ncmdstat_flushall:calls=1,usec=9\r\n".into()));
+    stats.reply = Arc::new(Reply::Bulk(b"# Commandstats\r\ncmdstat_flushall:calls=1,usec=9\r\n".to_vec()));
 
     assert_eq!(events(&timeline.analyzer.replies(&replies)), [2000]);
 }

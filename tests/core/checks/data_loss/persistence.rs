@@ -58,8 +58,8 @@ fn failed_persistence_is_reported() {
             replies[0].command_replies.iter_mut().find(|answer| answer.command == CommandId::Info).unwrap();
         let Reply::Bulk(text) = &*info.reply else { panic!("INFO is text") };
         let text =
-            String::from_utf8(text.to_vec()).unwrap().replace("rdb_last_", "x_").replace("aof_last_", "x_");
-        info.reply = Arc::new(Reply::Bulk(text.into()));
+            String::from_utf8(text.clone()).unwrap().replace("rdb_last_", "x_").replace("aof_last_", "x_");
+        info.reply = Arc::new(Reply::Bulk(text.into_bytes()));
     };
 
     let on_one_node = poll_all_with(&setup(), &[healthy()], &cut);

@@ -61,7 +61,7 @@ fn rotate_node_lines(mut replies: Replies, by: usize) -> Replies {
         let mut lines: Vec<&str> = text.lines().collect();
         let by = by % lines.len();
         lines.rotate_left(by);
-        answer.reply = Reply::Bulk((lines.join("\n") + "\n").into()).into();
+        answer.reply = Reply::Bulk((lines.join("\n") + "\n").into_bytes()).into();
     }
     replies
 }
@@ -83,7 +83,7 @@ fn add_unknown_fields(mut replies: Replies, at: usize, names: &[String]) -> Repl
 
                 lines.push(format!("# Future {at}"));
                 lines.extend(names.iter().map(|name| format!("future_section_{name}:1")));
-                Reply::Bulk((lines.join("\r\n") + "\r\n").into())
+                Reply::Bulk((lines.join("\r\n") + "\r\n").into_bytes())
             }
             (Reply::Bulk(text), CommandId::ClusterNodes) => {
                 let text = String::from_utf8_lossy(text);
@@ -94,17 +94,17 @@ fn add_unknown_fields(mut replies: Replies, at: usize, names: &[String]) -> Repl
                     columns[1].push_str(",,future=1");
                     columns.join(" ") + "\n"
                 });
-                Reply::Bulk(lines.collect::<String>().into())
+                Reply::Bulk(lines.collect::<String>().into_bytes())
             }
             (Reply::Array(items), CommandId::ConfigGet) => {
                 let unknown = names.iter().flat_map(|name| [format!("future-{name}"), "on".to_owned()]);
-                let unknown = unknown.map(|text| Reply::Bulk(text.into()));
+                let unknown = unknown.map(|text| Reply::Bulk(text.into_bytes()));
                 Reply::Array(unknown.chain(items.iter().cloned()).collect())
             }
             (Reply::Array(entries), CommandId::SlotMigrations | CommandId::MigrationStatus) => {
                 let add = |entry: &Reply| match entry {
                     Reply::Array(map) => {
-                        let unknown = [Reply::Bulk("future".into()), Reply::Array(vec![Reply::Nil])];
+                        let unknown = [Reply::Bulk(b"future".to_vec()), Reply::Array(vec![Reply::Nil])];
                         Reply::Array(unknown.into_iter().chain(map.iter().cloned()).collect())
                     }
                     other => other.clone(),
