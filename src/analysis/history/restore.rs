@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use super::History;
 use super::state_file::SavedState;
-use super::stored_events::{restore_events, store_events};
+use super::stored_events::{AddedEvents, restore_events, store_events};
 use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, is_same_cluster};
@@ -45,7 +45,6 @@ impl History {
         }
 
         let view = self.last_poll()?;
-        let (events, added_events) = store_events(&self.event_log);
         Some(SavedState {
             polled_at: view.polled_at,
             wall_clock_ahead: view.wall_clock.micros_ahead(),
@@ -53,8 +52,8 @@ impl History {
             members: view.members.clone(),
             trackers: self.trackers.clone(),
             alerts: self.alerts.clone(),
-            events,
-            added_events,
+            events: store_events(&self.event_log),
+            added_events: AddedEvents::default(),
             incidents: self.incidents.clone(),
         })
     }

@@ -37,7 +37,7 @@ pub struct SavedState {
     pub(super) trackers: Trackers,
     pub(super) alerts: Alerts,
     pub(super) events: StoredEvents,
-    #[serde(default)]
+    #[serde(default, skip_serializing_if = "AddedEvents::is_empty")]
     pub(super) added_events: AddedEvents,
     #[serde(default)]
     pub(super) incidents: Incidents,

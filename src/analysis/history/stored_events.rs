@@ -1,10 +1,8 @@
 //! The form of the event log in a state file. Events name their check by its code, which is looked up in the table of checks on loading.
-//!
-//! Stored files have two lists of events: [`StoredEvent`] and [`AddedEvent`]. A new kind of event is a new variant of [`StoredEvent`].
 
 use std::sync::Arc;
 
-use itertools::{Either, Itertools};
+use itertools::Itertools;
 use serde::{Deserialize, Serialize};
 
 use rce_cluster::model::cluster_nodes::NodeId;
@@ -52,9 +50,11 @@ enum StoredEvent {
     },
     SettingChanged(SettingEvent),
     NodeStalled(Stall),
+    NodeRestarted(Restart),
+    KeysEvicted(MassEviction),
 }
 
-/// The events of the kinds that [`StoredEvent`] lacks, with their times, oldest first.
+/// A second list, in which files up to version 0.13.0 have the restarts and the evictions, oldest first. No event is added to it.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct AddedEvents(Vec<(MonotonicTime, AddedEvent)>);
 
@@ -67,17 +67,11 @@ struct AddedEvent {
     keys_evicted: Option<MassEviction>,
 }
 
-/// Converts an event log to the two lists of a state file.
-pub(super) fn store_events(log: &EventLog) -> (StoredEvents, AddedEvents) {
-    let mut stored = Vec::new();
-    let mut added = Vec::new();
-    for logged in log.newest_first().into_iter().rev() {
-        match convert_event(logged.event.clone()) {
-            Either::Left(event) => stored.push((logged.seen_at, event)),
-            Either::Right(event) => added.push((logged.seen_at, event)),
-        }
-    }
-    (StoredEvents(stored), AddedEvents(added))
+pub(super) fn store_events(log: &EventLog) -> StoredEvents {
+    let oldest_first = log.newest_first().into_iter().rev();
+    StoredEvents(
+        oldest_first.map(|logged| (logged.seen_at, StoredEvent::from_event(logged.event.clone()))).collect(),
+    )
 }
 
 /// The log with the events of both lists, followed by the `newer` ones. Checks and kinds that this version lacks are left out.
@@ -97,32 +91,10 @@ pub(super) fn restore_events(stored: StoredEvents, added: AddedEvents, newer: &E
     log
 }
 
-fn convert_event(event: Event) -> Either<StoredEvent, AddedEvent> {
-    let mut added = AddedEvent::default();
-    let stored = match event {
-        Event::TopologyChanged(change) => StoredEvent::TopologyChanged(change),
-        Event::SettingChanged(change) => StoredEvent::SettingChanged(change),
-        Event::TrafficReturned { node, id, seconds } => StoredEvent::TrafficReturned { node, id, seconds },
-        Event::KeysFlushed { node, id, command, keys } => {
-            StoredEvent::KeysFlushed { node, id, command, keys }
-        }
-        Event::NodeStalled(stall) => StoredEvent::NodeStalled(stall),
-        Event::FindingOpened { check, severity, subject, summary } => {
-            StoredEvent::FindingOpened { check: check.to_owned(), severity, subject, summary }
-        }
-        Event::FindingClosed { check, severity, subject, since, reason } => {
-            StoredEvent::FindingClosed { check: check.to_owned(), severity, subject, since, reason }
-        }
-        Event::KeysEvicted(eviction) => {
-            added.keys_evicted = Some(eviction);
-            return Either::Right(added);
-        }
-        Event::NodeRestarted(restart) => {
-            added.node_restarted = Some(restart);
-            return Either::Right(added);
-        }
-    };
-    Either::Left(stored)
+impl AddedEvents {
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
 }
 
 impl AddedEvent {
@@ -132,6 +104,24 @@ impl AddedEvent {
 }
 
 impl StoredEvent {
+    fn from_event(event: Event) -> Self {
+        match event {
+            Event::TopologyChanged(change) => Self::TopologyChanged(change),
+            Event::SettingChanged(change) => Self::SettingChanged(change),
+            Event::TrafficReturned { node, id, seconds } => Self::TrafficReturned { node, id, seconds },
+            Event::KeysFlushed { node, id, command, keys } => Self::KeysFlushed { node, id, command, keys },
+            Event::NodeStalled(stall) => Self::NodeStalled(stall),
+            Event::NodeRestarted(restart) => Self::NodeRestarted(restart),
+            Event::KeysEvicted(eviction) => Self::KeysEvicted(eviction),
+            Event::FindingOpened { check, severity, subject, summary } => {
+                Self::FindingOpened { check: check.to_owned(), severity, subject, summary }
+            }
+            Event::FindingClosed { check, severity, subject, since, reason } => {
+                Self::FindingClosed { check: check.to_owned(), severity, subject, since, reason }
+            }
+        }
+    }
+
     fn into_event(self) -> Option<Event> {
         Some(match self {
             Self::TopologyChanged(change) => Event::TopologyChanged(change),
@@ -139,6 +129,8 @@ impl StoredEvent {
             Self::TrafficReturned { node, id, seconds } => Event::TrafficReturned { node, id, seconds },
             Self::KeysFlushed { node, id, command, keys } => Event::KeysFlushed { node, id, command, keys },
             Self::NodeStalled(stall) => Event::NodeStalled(stall),
+            Self::NodeRestarted(restart) => Event::NodeRestarted(restart),
+            Self::KeysEvicted(eviction) => Event::KeysEvicted(eviction),
             Self::FindingOpened { check, severity, subject, summary } => {
                 Event::FindingOpened { check: find_check(&check)?.code, severity, subject, summary }
             }

@@ -23,13 +23,10 @@ pub enum StallCause {
     /// The start of a child process that writes a snapshot.
     Fork,
     Expiry,
-    #[serde(skip)]
     Eviction,
     /// A write to the AOF while the disk was still busy.
-    #[serde(skip)]
     Disk,
     /// A full sync, in which a replica frees its old keys.
-    #[serde(skip)]
     FullSync,
     /// The server was blocked, and does not show by what.
     Unknown,
@@ -50,9 +47,8 @@ impl StallCause {
     }
 }
 
-/// The form of a stall in a state file. Stored files have some causes as `Unknown`, with a separate flag each. A new cause needs no
-/// flag.
-#[derive(Serialize, Deserialize)]
+/// Reads a stall from a state file. Files up to version 0.13.0 have three causes as `Unknown`, with a flag for each.
+#[derive(Deserialize)]
 struct StoredStall {
     node: NodeId,
     label: Arc<str>,
@@ -60,24 +56,14 @@ struct StoredStall {
     seconds: f64,
     after: MonotonicTime,
     before: MonotonicTime,
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[serde(default)]
     is_eviction: bool,
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[serde(default)]
     is_disk: bool,
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[serde(default)]
     is_full_sync: bool,
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[serde(default)]
     lacked_cpu: bool,
-}
-
-impl From<Stall> for StoredStall {
-    fn from(Stall { node, label, cause, seconds, after, before, lacked_cpu }: Stall) -> Self {
-        let is_eviction = cause == StallCause::Eviction;
-        let is_disk = cause == StallCause::Disk;
-        let is_full_sync = cause == StallCause::FullSync;
-        let cause = if is_eviction || is_disk || is_full_sync { StallCause::Unknown } else { cause };
-        Self { node, label, cause, seconds, after, before, lacked_cpu, is_eviction, is_disk, is_full_sync }
-    }
 }
 
 impl From<StoredStall> for Stall {
@@ -97,7 +83,7 @@ impl From<StoredStall> for Stall {
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(from = "StoredStall", into = "StoredStall")]
+#[serde(from = "StoredStall")]
 pub struct Stall {
     pub node: NodeId,
     pub label: Arc<str>,
@@ -108,6 +94,7 @@ pub struct Stall {
     /// The stall was over at this time, or earlier.
     pub before: MonotonicTime,
     /// Whether the server's thread got little CPU time during the stall. If so, `cause` is only what the thread was working on.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub lacked_cpu: bool,
 }
 
@@ -137,6 +124,36 @@ impl Stall {
             StallCause::Unknown => format!("{node} was blocked for {time}, and no command explains that"),
             cause if self.lacked_cpu => format!("{} took {time} on {node}, {LACK_OF_CPU}", cause.describe()),
             cause => format!("{} blocked {node} for {time}", cause.describe()),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn cause_is_read_from_a_flag_and_written_by_its_name() {
+        for (flag, name) in [("is_eviction", "eviction"), ("is_disk", "disk"), ("is_full_sync", "full_sync")]
+        {
+            let mut stored = json!({
+                "node": "a".repeat(40),
+                "label": "10.0.0.1:6379",
+                "cause": "unknown",
+                "seconds": 2.0,
+                "after": { "micros": 1_000_000 },
+                "before": { "micros": 4_000_000 },
+            });
+            stored[flag] = json!(true);
+
+            let stall: Stall = serde_json::from_str(&stored.to_string()).unwrap();
+            let written = serde_json::to_value(&stall).unwrap();
+
+            assert_eq!(written["cause"], name);
+            assert_eq!(written.get(flag), None);
+            assert_eq!(serde_json::from_str::<Stall>(&written.to_string()).unwrap(), stall);
         }
     }
 }

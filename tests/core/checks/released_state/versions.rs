@@ -88,6 +88,21 @@ fn released_files_fill_every_tracker_and_have_every_kind_of_event() {
 }
 
 #[test]
+fn restarts_in_the_second_list_of_events_are_restored() {
+    let mut files = read_samples(&unpack_release("0.13.0").join("state"));
+    files.retain(|file| is_filled(&parse(file)["state"]["added_events"]));
+
+    let mut kinds = BTreeSet::new();
+    for file in files {
+        let (mut history, polled_at) = restore(&file);
+        let log = history.record_findings(&mut Default::default(), &Default::default(), polled_at);
+        kinds.extend(log.newest_first().iter().map(|logged| logged.event.kind()));
+    }
+
+    assert!(kinds.contains("node_restarted"), "{kinds:?}");
+}
+
+#[test]
 fn samples_for_the_next_release_hold_incidents() {
     let samples = save_samples();
     assert!(is_filled(&parse(&samples["incident_records"])["state"]["incidents"]));
