@@ -1,11 +1,12 @@
 //! The command `export`: writes the files for Prometheus, Alertmanager, Grafana, the servers and the exporter itself.
 
 mod directory;
-mod earlier_options;
 mod options;
 mod report;
 mod rule_intervals;
 mod scrape_jobs;
+
+use std::path::Path;
 
 use anyhow::Context;
 use itertools::Itertools;
@@ -14,7 +15,6 @@ use serde_json::json;
 use super::acl_script::write_acl_script;
 use crate::cli::{Export, Scrape};
 use directory::{ExportRecord, ExportedFile};
-use earlier_options::{DEFAULT_TARGET, EarlierFiles};
 use options::Options;
 use rce_output::generators::{
     TEMPLATES_FILE, add_dashboard_links, configure_alertmanager, notification_templates,
@@ -38,6 +38,13 @@ const ACL: &str = "acl.txt";
 /// The configuration of the exporter. It is never replaced, because it may be the only list of the user's clusters.
 const CONFIG: &str = "config.yaml";
 
+/// The address at which the example configuration of Prometheus scrapes the exporter.
+const DEFAULT_TARGET: &str = "localhost:19121";
+
+/// The task for a directory that has the files of an export, but no record of its options.
+const REPEAT_FLAGS: &str = "the flags of an earlier export are not known; if it had any, such as --scrape or --label, \
+                            run export again with them";
+
 /// Writes the `shipped` files, given as name and content, and those made from the configuration. It renews the files of an earlier
 /// export, and keeps those that the user has edited. Returns the text to print.
 ///
@@ -51,10 +58,9 @@ pub fn export(
 ) -> anyhow::Result<String> {
     let directory = &command.directory;
     let record = ExportRecord::read(directory)?;
-    let earlier =
-        EarlierFiles::read(&directory.join(PROMETHEUS), &directory.join(MIGRATION), &directory.join(CONFIG));
+    let exported = load_exported_config(directory);
     let is_example = sources.seeds == [Export::EXAMPLE_SEED] && command.seeds.seeds.is_empty();
-    let options = earlier.complete(record.options.clone()).with_changes(command, config, is_example);
+    let options = recall_options(&record, exported.as_ref()).with_changes(command, config, is_example);
     let secrets = std::path::absolute(directory).context("cannot read the working directory")?;
     let receivers = &options.receivers;
     let target = options.target.as_deref().unwrap_or(DEFAULT_TARGET);
@@ -93,9 +99,10 @@ pub fn export(
     if !is_example || !directory.join(CONFIG).exists() {
         texts.push((ACL, write_acl_script(&config.clusters)));
         let settings;
-        (settings, tasks) = config::render_annotated(&keep_listen_address(sources, config, &earlier))?;
+        (settings, tasks) =
+            config::render_annotated(&keep_listen_address(sources, config, exported.as_ref()))?;
         texts.push((CONFIG, settings));
-    } else if let Some(exported) = &earlier.config {
+    } else if let Some(exported) = &exported {
         texts.push((ACL, write_acl_script(&exported.clusters)));
     }
 
@@ -114,15 +121,40 @@ pub fn export(
     let files =
         texts.into_iter().map(|(name, text)| ExportedFile { name, text, may_replace: name != CONFIG });
     let changes = record.write_files(directory, &Vec::from_iter(files), options)?;
+    if !record.exists() && changes.to_merge.iter().any(|name| [PROMETHEUS, MIGRATION].contains(name)) {
+        tasks.push(REPEAT_FLAGS.to_owned());
+    }
     Ok(report::format_report(directory, &changes, tasks) + &test_page)
+}
+
+/// Loads the configuration that an earlier export has written, with the user's edits; `None` if it is missing or invalid.
+fn load_exported_config(directory: &Path) -> Option<Config> {
+    let file = directory.join(CONFIG);
+    if !file.is_file() {
+        return None;
+    }
+    config::load(&Sources { file: Some(file), ..Sources::default() }).ok()
+}
+
+/// Returns the options of the earlier export. Without a record, only those in the `exported` configuration are known.
+fn recall_options(record: &ExportRecord, exported: Option<&Config>) -> Options {
+    let configured = exported.map(Options::from_config).unwrap_or_default();
+    if !record.exists() {
+        return configured;
+    }
+
+    // The user may have raised a priority in that file since the export.
+    let mut options = record.options.clone();
+    options.raised_checks.extend(configured.raised_checks);
+    options
 }
 
 /// Returns `sources` with the listen address of the earlier exported configuration, unless another address is given. The address is kept
 /// because Prometheus goes on scraping it.
-fn keep_listen_address(sources: &Sources, config: &Config, earlier: &EarlierFiles) -> Sources {
+fn keep_listen_address(sources: &Sources, config: &Config, exported: Option<&Config>) -> Sources {
     let mut sources = sources.clone();
     let default = Web::default().listen;
-    if let Some(Config { web, .. }) = &earlier.config
+    if let Some(Config { web, .. }) = exported
         && web.listen != default
         && config.web.listen == default
     {

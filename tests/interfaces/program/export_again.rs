@@ -100,13 +100,14 @@ fn needs_no_flags_again_and_loses_no_cluster() {
     assert!(read(dir.path(), "config.yaml.new").contains(":2"));
 }
 
-/// A directory as 0.3.0 wrote it: with options, and without a record of them.
-fn export_without_record(listen_address: &str) -> TempDir {
+const LABEL_FLAGS: &str = "--job j --label env=pr\"od --node-label pod --node-label host";
+
+/// A directory that was exported with options, and has no record of them.
+fn export_without_record() -> TempDir {
     let dir = tempdir().unwrap();
     fs::write(dir.path().join("own.yaml"), "poll: { slow_interval: 20s }").unwrap();
-    let flags = "--job j --label env=pr\"od --node-label pod --node-label host --config.file own.yaml";
-    let (code, _) =
-        export(dir.path(), &format!(". 127.0.0.1:1 {flags} --web.listen-address {listen_address}"));
+    let flags = format!("{LABEL_FLAGS} --config.file own.yaml --web.listen-address :19200");
+    let (code, _) = export(dir.path(), &format!(". 127.0.0.1:1 {flags}"));
     assert_eq!(code, 0);
 
     fs::remove_file(dir.path().join(".export.json")).unwrap();
@@ -114,37 +115,34 @@ fn export_without_record(listen_address: &str) -> TempDir {
 }
 
 #[test]
-fn options_are_read_from_the_files_if_no_record_has_them() {
-    // Version 0.4.0 wrote this record into a directory of 0.3.0.
-    let empty_record = r#"{"version": 1, "hashes": {}, "options": {"labels": {}, "node_labels": [], "receivers": {"choices": []}}}"#;
-    for (address, record) in [(":19200", None), ("[::1]:7", None), ("10.1.2.3:8", Some(empty_record))] {
-        let dir = export_without_record(address);
-        let dir = dir.path();
-        let first = [PROMETHEUS, MIGRATION].map(|name| read(dir, name));
-        for (name, text) in [PROMETHEUS, MIGRATION].iter().zip(&first) {
-            fs::write(dir.join(name), format!("# Edited.\n{text}")).unwrap();
-        }
-        if let Some(record) = record {
-            fs::write(dir.join(".export.json"), record).unwrap();
-        }
+fn keeps_the_files_and_asks_for_the_flags_without_a_record() {
+    let dir = export_without_record();
+    let first = read(dir.path(), MIGRATION);
 
-        let (code, output) = export(dir, ".");
+    let (code, output) = export(dir.path(), ".");
 
-        assert_eq!(code, 0, "{output}");
-        let renewed = [PROMETHEUS, MIGRATION].map(|name| read(dir, &format!("{name}.new")));
-        assert!(renewed == first, "{address}");
-    }
+    assert_eq!(code, 0, "{output}");
+    assert!(output.contains("To do: the flags of an earlier export are not known"), "{output}");
+    assert_eq!(read(dir.path(), MIGRATION), first);
 }
 
 #[test]
-fn unedited_files_without_a_record_need_no_merge_and_flags_still_win() {
-    let dir = export_without_record(":19200");
-    let (code, output) = export(dir.path(), ".");
-    assert_eq!(code, 0, "{output}");
-    assert!(!output.contains(".new"));
+fn unedited_files_without_a_record_need_no_merge_if_the_flags_are_repeated() {
+    let dir = export_without_record();
 
-    let dir = export_without_record(":19200");
+    let (code, output) = export(dir.path(), &format!(". {LABEL_FLAGS}"));
+
+    assert_eq!(code, 0, "{output}");
+    assert!(!output.contains(".new"), "{output}");
+    assert!(!output.contains("earlier export"), "{output}");
+}
+
+#[test]
+fn new_flags_without_a_record_keep_the_options_of_the_configuration() {
+    let dir = export_without_record();
+
     export(dir.path(), ". 127.0.0.1:2 --label env=test");
+
     let migration = read(dir.path(), &format!("{MIGRATION}.new"));
     assert!(migration.contains(r#"{"env":"test"}"#));
     assert!(migration.contains("interval: 20s"));
@@ -153,7 +151,7 @@ fn unedited_files_without_a_record_need_no_merge_and_flags_still_win() {
 
 #[test]
 fn deleted_files_get_the_options_of_the_configuration() {
-    let dir = export_without_record(":19200");
+    let dir = export_without_record();
     for name in [PROMETHEUS, MIGRATION] {
         fs::remove_file(dir.path().join(name)).unwrap();
     }

@@ -47,14 +47,12 @@ fn each_choice_writes_its_jobs_and_is_remembered() {
             run("promtool", &["check", "config", "--syntax-only", file.to_str().unwrap()]);
         }
 
-        // Either the record or the file is enough.
-        for name in ["prometheus.yml", ".export.json"] {
-            fs::remove_file(dir.join(name)).unwrap();
-            let (code, output) = export(dir, ".");
-            assert_eq!(code, 0, "{flag} without {name}: {output}");
-            assert!(!output.contains(".new"), "{flag} without {name}: {output}");
-            assert_eq!(list_jobs(dir, "prometheus.yml"), jobs, "{flag} without {name}");
-        }
+        // The record is enough.
+        fs::remove_file(dir.join("prometheus.yml")).unwrap();
+        let (code, output) = export(dir, ".");
+        assert_eq!(code, 0, "{flag}: {output}");
+        assert!(!output.contains(".new"), "{flag}: {output}");
+        assert_eq!(list_jobs(dir, "prometheus.yml"), jobs, "{flag}");
     }
 }
 

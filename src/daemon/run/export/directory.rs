@@ -69,6 +69,11 @@ impl ExportRecord {
         })
     }
 
+    /// Whether the directory had a record.
+    pub(super) fn exists(&self) -> bool {
+        self.version > 0
+    }
+
     /// Writes the files and a new record. If the disk is full, every file stays as it was.
     pub(super) fn write_files<'a>(
         &self,
@@ -111,7 +116,7 @@ fn hash_content(bytes: &[u8]) -> String {
 }
 
 /// The first [`MAX_SIZE`] bytes of a file; `None` if it does not exist.
-pub(super) fn read_file(path: &Path) -> anyhow::Result<Option<Vec<u8>>> {
+fn read_file(path: &Path) -> anyhow::Result<Option<Vec<u8>>> {
     if !path.exists() {
         return Ok(None);
     }
