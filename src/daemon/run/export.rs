@@ -2,6 +2,7 @@
 
 mod directory;
 mod options;
+mod replacement;
 mod report;
 mod rule_intervals;
 mod scrape_jobs;
@@ -20,6 +21,7 @@ use rce_output::generators::{
     TEMPLATES_FILE, add_dashboard_links, configure_alertmanager, notification_templates,
 };
 use rce_polling::config::{self, Config, Poll, Sources, Web};
+use replacement::replace_part;
 use rule_intervals::adapt_alert_intervals;
 use scrape_jobs::{adapt_jobs, adapt_recording_intervals};
 
@@ -40,6 +42,11 @@ const CONFIG: &str = "config.yaml";
 
 /// The address at which the example configuration of Prometheus scrapes the exporter.
 const DEFAULT_TARGET: &str = "localhost:19121";
+
+/// The comment in that example which shows the label `exporter_url`.
+const EXPORTER_URL_HINT: &str = r#"        # Links in alerts lead to the target, or to this address:
+        # labels: { exporter_url: "https://redis.example.com" }
+"#;
 
 /// The task for a directory that has the files of an export, but no record of its options.
 const REPEAT_FLAGS: &str = "the flags of an earlier export are not known; if it had any, such as --scrape or --label, \
@@ -70,28 +77,8 @@ pub fn export(
     let mut texts =
         vec![("config.example.yaml", config::EXAMPLE.to_owned()), (TEMPLATES_FILE, notification_templates())];
     for &(name, text) in shipped {
-        let text = match name {
-            PROMETHEUS => add_exporter_url(
-                adapt_jobs(&adapt_prometheus(text, target), scrape, target),
-                target,
-                &options,
-            ),
-            MIGRATION => {
-                let rules = adapt_recording_intervals(&set_slow_interval(text, &options), scrape);
-                add_labels(&rules, &options)
-            }
-            ALERTMANAGER if !receivers.choices.is_empty() => {
-                configure_alertmanager(receivers, &secrets, grafana.is_some())
-            }
-            _ if name.starts_with("rules/") => {
-                let rules = adapt_alert_intervals(text, &options.raised_checks);
-                match grafana {
-                    Some(url) => add_dashboard_links(&rules, url),
-                    None => rules,
-                }
-            }
-            _ => text.to_owned(),
-        };
+        let text = adapt_shipped_file(name, text, &options, &secrets)
+            .with_context(|| format!("nothing written: cannot adapt {name}"))?;
         texts.push((name, text));
     }
 
@@ -164,25 +151,54 @@ fn keep_listen_address(sources: &Sources, config: &Config, exported: Option<&Con
     sources
 }
 
-fn adapt_prometheus(example: &str, target: &str) -> String {
-    let text = example.replace("deploy/prometheus/one.yml", PROMETHEUS).replace("../../alerts/", "rules/");
-    text.replace(DEFAULT_TARGET, target)
+/// Returns the text of a shipped file with the user's options. `secrets` is the directory with the secrets of the receivers.
+fn adapt_shipped_file(name: &str, text: &str, options: &Options, secrets: &Path) -> anyhow::Result<String> {
+    let grafana = options.grafana_url.as_deref();
+    match name {
+        PROMETHEUS => adapt_prometheus(text, options),
+        MIGRATION => {
+            let rules = set_slow_interval(text, options)?;
+            let rules = adapt_recording_intervals(&rules, options.scrape.unwrap_or_default());
+            Ok(add_labels(&rules, options))
+        }
+        ALERTMANAGER if !options.receivers.choices.is_empty() => {
+            Ok(configure_alertmanager(&options.receivers, secrets, grafana.is_some()))
+        }
+        _ if name.starts_with("rules/") => {
+            let rules = adapt_alert_intervals(text, &options.raised_checks)?;
+            match grafana {
+                Some(url) => Ok(add_dashboard_links(&rules, url)),
+                None => Ok(rules),
+            }
+        }
+        _ => Ok(text.to_owned()),
+    }
+}
+
+fn adapt_prometheus(example: &str, options: &Options) -> anyhow::Result<String> {
+    let target = options.target.as_deref().unwrap_or(DEFAULT_TARGET);
+    let text = replace_part(example, "deploy/prometheus/one.yml", PROMETHEUS)?;
+    let text = replace_part(&text, "../../alerts/", "rules/")?;
+    let text = replace_part(&text, DEFAULT_TARGET, target)?;
+    let text = adapt_jobs(&text, options.scrape.unwrap_or_default(), target)?;
+    match &options.exporter_url {
+        Some(url) => add_exporter_url(&text, target, url),
+        None => Ok(text),
+    }
 }
 
 /// Adds the label `exporter_url` to the target of each scrape job. Alerts build their links from it.
-fn add_exporter_url(prometheus: String, target: &str, options: &Options) -> String {
-    let Some(url) = &options.exporter_url else { return prometheus };
+fn add_exporter_url(prometheus: &str, target: &str, url: &str) -> anyhow::Result<String> {
+    let without_hint = replace_part(prometheus, EXPORTER_URL_HINT, "")?;
     let line = format!("- targets: [\"{target}\"]\n");
-    let is_hint = |it: &&str| it.contains("# Links in alerts") || it.contains("# labels: { exporter_url");
-    let without_hint: String = prometheus.split_inclusive('\n').filter(|it| !is_hint(it)).collect();
-    without_hint.replace(&line, &format!("{line}        labels: {{ exporter_url: {} }}\n", json!(url)))
+    replace_part(&without_hint, &line, &format!("{line}        labels: {{ exporter_url: {} }}\n", json!(url)))
 }
 
 /// Sets the interval of the rules that record command statistics to the slow poll interval, at which the exporter reads them.
-fn set_slow_interval(rules: &str, options: &Options) -> String {
+fn set_slow_interval(rules: &str, options: &Options) -> anyhow::Result<String> {
     let line = |seconds| format!("interval: {seconds}s\n");
     let default = Poll::default().slow_interval.as_secs();
-    rules.replace(&line(default), &line(options.slow_interval_seconds.unwrap_or(default)))
+    replace_part(rules, &line(default), &line(options.slow_interval_seconds.unwrap_or(default)))
 }
 
 /// Adds the user's labels to each recording rule. They are not set for the whole group, because Prometheus 2 rejects that.

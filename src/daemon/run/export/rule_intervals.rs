@@ -2,24 +2,40 @@
 
 use std::collections::BTreeSet;
 
-/// What begins a group of rules, and the line with its interval.
-const GROUP: &str = "\n  - name: ";
-const INTERVAL: &str = "    interval: ";
+use serde_json::Value as Json;
+
+use super::replacement::replace_part;
 
 /// The interval of the alerts that are P1 by default.
 const SHORTEST_INTERVAL: &str = "15s";
 
 /// Gives the shortest interval to each group with a check whose priority is raised in any cluster. Its page would otherwise wait for the
 /// interval of its default priority.
-pub(super) fn adapt_alert_intervals(rules: &str, raised: &BTreeSet<String>) -> String {
-    let mut groups = Vec::new();
-    for group in rules.split(GROUP) {
-        let is_urgent = raised.iter().any(|code| group.contains(&format!("labels: {{ check: {code} }}")));
-        let adapted = match group.lines().find(|line| line.starts_with(INTERVAL)) {
-            Some(line) if is_urgent => group.replacen(line, &format!("{INTERVAL}{SHORTEST_INTERVAL}"), 1),
-            _ => group.to_owned(),
-        };
-        groups.push(adapted);
+pub(super) fn adapt_alert_intervals(rules: &str, raised: &BTreeSet<String>) -> anyhow::Result<String> {
+    let mut text = rules.to_owned();
+    if raised.is_empty() {
+        return Ok(text);
     }
-    groups.join(GROUP)
+
+    // The parsed file only selects the groups. Writing it again would lose its comments.
+    let file: Json = serde_saphyr::from_str(rules)?;
+    for group in list_items(&file["groups"]) {
+        let mut codes =
+            list_items(&group["rules"]).iter().filter_map(|rule| rule["labels"]["check"].as_str());
+        if codes.any(|code| raised.contains(code)) {
+            let name = group["name"].as_str().unwrap_or_default();
+            let interval = group["interval"].as_str().unwrap_or_default();
+            text = replace_part(&text, &format_head(name, interval), &format_head(name, SHORTEST_INTERVAL))?;
+        }
+    }
+    Ok(text)
+}
+
+fn list_items(list: &Json) -> &[Json] {
+    list.as_array().map_or(&[], Vec::as_slice)
+}
+
+/// Formats the first two lines of a group.
+fn format_head(name: &str, interval: &str) -> String {
+    format!("  - name: {name}\n    interval: {interval}\n")
 }

@@ -1,5 +1,6 @@
 //! Adapts the files of `export` to the choice of `--scrape`.
 
+use super::replacement::replace_part;
 use crate::cli::Scrape;
 
 /// Seconds between two scrapes of the series that no alert rule reads.
@@ -28,15 +29,17 @@ const OTHER_JOB: &str = r#"
 
 /// Adapts the example configuration of Prometheus to `scrape`. `Rules` limits its job to the series that the alert rules read.
 /// `Split` also scrapes them after each poll, and adds a second job for the other series.
-pub(super) fn adapt_jobs(example: &str, scrape: Scrape, target: &str) -> String {
+pub(super) fn adapt_jobs(example: &str, scrape: Scrape, target: &str) -> anyhow::Result<String> {
     let parameter = "\n    # Only the series that the alert rules read.\n    params: { series: [rules] }";
-    let limited = example.replace(TARGETS, &format!("{parameter}{TARGETS}"));
+    let limited = replace_part(example, TARGETS, &format!("{parameter}{TARGETS}"))?;
     match scrape {
-        Scrape::All => example.to_owned(),
-        Scrape::Rules => limited,
+        Scrape::All => Ok(example.to_owned()),
+        Scrape::Rules => Ok(limited),
         Scrape::Split => {
-            limited.replace(USUAL_INTERVAL, FAST_INTERVAL)
-                + &OTHER_JOB.replace("SECONDS", &OTHER_INTERVAL_SECONDS.to_string()).replace("TARGET", target)
+            let fast_job = replace_part(&limited, USUAL_INTERVAL, FAST_INTERVAL)?;
+            let other_job =
+                OTHER_JOB.replace("SECONDS", &OTHER_INTERVAL_SECONDS.to_string()).replace("TARGET", target);
+            Ok(fast_job + &other_job)
         }
     }
 }
