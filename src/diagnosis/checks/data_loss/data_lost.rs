@@ -17,6 +17,7 @@ use super::last_copies::{find_primary_with_loss, may_have_last_copy};
 use crate::checks::framework::remembered::{last_key_loss, last_keys, lost_writes, setting_before_change};
 use crate::checks::node_states::seconds_since_last_reply;
 use crate::checks::prelude::*;
+use rce_cluster::model::formats::format_exact_duration;
 use rce_cluster::shard::{Presence, count_extra_keys, is_most_lost, link_down_reason, rank_replicas};
 use rce_trackers::data_loss::{DataLoss, LossCause, LostWrites, MovedLoss};
 
@@ -28,10 +29,13 @@ pub(in crate::checks) static CHECK: Check = check! {
     question: Question::DataSafe,
     evaluate: evaluate,
     required_replies: RequiredReplies::Nothing,
-    alerting.expiry: Some(
-        "This finding ends when half of the keys are back, or after one day. For lost writes, it ends after \
-         `limits.failover_recent_seconds`. If you accept the loss, silence the alert until then."
-    ),
+    alerting.expiry: Some(|limits| {
+        let time = format_exact_duration(limits.failover_recent_seconds);
+        format!(
+            "This finding ends when half of the keys are back, or after one day. For lost writes, it ends after \
+             {time}. If you accept the loss, silence the alert until then."
+        )
+    }),
     metrics: &["node_keys"],
 };
 

@@ -14,6 +14,7 @@ use crate::checks::framework::remembered::setting_before_change;
 use crate::checks::prelude::*;
 use copies::{Copies, Place};
 use rce_cluster::commands::CommandId;
+use rce_cluster::model::formats::format_exact_duration;
 use rce_trackers::data_loss::Flush;
 
 pub(in crate::checks) static CHECK: Check = check! {
@@ -27,10 +28,10 @@ pub(in crate::checks) static CHECK: Check = check! {
     required_replies: RequiredReplies::Nothing,
     sources: &[Source::Command(CommandId::CommandStats), Source::Info("total_commands_processed")],
     hurts_clients: true,
-    alerting.expiry: Some(
-        "This finding ends `limits.flush_recent_seconds` after a flush. For lost data, it ends as \
-         [data_lost](data_lost.md) does."
-    ),
+    alerting.expiry: Some(|limits| {
+        let time = format_exact_duration(limits.flush_recent_seconds);
+        format!("This finding ends {time} after a flush. For lost data, it ends as [data_lost](data_lost.md) does.")
+    }),
     limits: &["flush_recent_seconds"],
     metrics: &["node_keys"],
 };

@@ -15,7 +15,7 @@ use crate::checks::prelude::*;
 use rce_cluster::model::event_log::restart::Restart;
 use rce_cluster::model::event_log::stall::Stall;
 use rce_cluster::model::finding::{NodeGroup, Planning};
-use rce_cluster::model::formats::join_first;
+use rce_cluster::model::formats::{format_exact_duration, join_first};
 use rce_cluster::model::time::MonotonicTime;
 use rce_cluster::shard::is_claimant;
 use rce_trackers::failover::Failover;
@@ -31,9 +31,10 @@ pub(in crate::checks) static CHECK: Check = check! {
     alerting.reports_planned_work: true,
     causes.is_explained_by: Some(is_explained_by),
     causes.join_findings: Some(join_failovers),
-    alerting.expiry: Some(
-        "This finding ends `limits.failover_recent_seconds` after the failover."
-    ),
+    alerting.expiry: Some(|limits| {
+        let time = format_exact_duration(limits.failover_recent_seconds);
+        format!("This finding ends {time} after the failover.")
+    }),
     limits: &["failover_recent_seconds"],
     metrics: &["failovers_total"],
 };

@@ -20,10 +20,11 @@ pub(in crate::checks) static CHECK: Check = check! {
     evaluate: evaluate,
     inputs.extra_query: Some(ExtraQuery::RedirectedClients),
     hurts_clients: true,
-    alerting.expiry: Some(
+    alerting.expiry: Some(|_| {
         "This finding ends when the requests return. It also ends after an hour, unless the old primary \
          still redirects clients."
-    ),
+            .to_owned()
+    }),
     limits: &["failover_traffic_ratio", "failover_traffic_seconds"],
     metrics: &["failover_traffic_ratio"],
     uncounted_harm: UncountedHarm::AtRisk,

@@ -8,6 +8,7 @@ use super::denied_settings::SettingsUse;
 use super::paste_use::{Clearing, ClusterStateUse, Reads};
 use super::source::Source;
 use crate::checks::Context;
+use rce_cluster::model::check_limits::Limits;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::finding::{CheckState, Finding, Severity};
 use rce_cluster::model::formats::join_first;
@@ -129,9 +130,9 @@ pub struct AlertRules {
     pub needs_all_exporters: bool,
     /// Whether some findings of the check report only planned work. Their alerts have the label `planned`.
     pub reports_planned_work: bool,
-    /// Set if a finding of the check can close just because it is old, although its problem has not ended. The text tells people when it
-    /// closes, in Markdown.
-    pub expiry: Option<&'static str>,
+    /// Set if a finding of the check can close just because it is old, although its problem has not ended. The function writes when it
+    /// closes with the limits in force, in Markdown.
+    pub expiry: Option<fn(&Limits) -> String>,
 }
 
 impl AlertRules {

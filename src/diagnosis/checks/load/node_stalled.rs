@@ -11,6 +11,7 @@ use crate::checks::prelude::*;
 use crate::checks::slots::has_ended_page_for_stall;
 use rce_cluster::commands::CommandId;
 use rce_cluster::model::event_log::stall::{Stall, StallCause};
+use rce_cluster::model::formats::format_exact_duration;
 use rce_cluster::model::time::MonotonicTime;
 
 pub(in crate::checks) static CHECK: Check = check! {
@@ -22,9 +23,10 @@ pub(in crate::checks) static CHECK: Check = check! {
     evaluate: evaluate,
     causes.is_about_own_node: true,
     sources: &[Source::Command(CommandId::CommandStats)],
-    alerting.expiry: Some(
-        "This finding ends `limits.stall_recent_seconds` after the last stall."
-    ),
+    alerting.expiry: Some(|limits| {
+        let time = format_exact_duration(limits.stall_recent_seconds);
+        format!("This finding ends {time} after the last stall.")
+    }),
     causes.symptom: Symptom::Slowness,
     limits: &["node_response_seconds", "stall_recent_seconds"],
     metrics: &["node_response_seconds", "node_stalls_total"],

@@ -14,11 +14,9 @@ use crate::status::facts::impact::{find_own_impact, format_impact};
 use crate::status::facts::verdict::Verdict;
 use rce_analysis::incidents::is_restore_without_reason;
 use rce_analysis::poll_result::PollResult;
-use rce_cluster::model::check_limits::Limits;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::finding::situation;
 use rce_cluster::model::finding::{EvidenceValue, Finding, Severity, list_shown_evidence};
-use rce_cluster::model::formats::format_exact_duration;
 use rce_cluster::model::operator::Operator;
 use rce_cluster::model::plural::format_count;
 use rce_cluster::model::time::Now;
@@ -138,7 +136,7 @@ impl FindingsSection<'_> {
                     @if hidden > 0 { p { "And " (hidden) " more: " a href=(self.api) { "all as JSON" } "." } }
                 }
             }
-            @if let Some(expiry) = check.alerting.expiry { p.quiet { (runbook_pages::render_step(&fill_in_times(expiry, &self.result.limits))) } }
+            @if let Some(expiry) = check.alerting.expiry { p.quiet { (runbook_pages::render_step(&expiry(&self.result.limits))) } }
         }
     }
 
@@ -226,17 +224,6 @@ impl FindingsSection<'_> {
     }
 }
 
-/// Replaces the names of the limits in the `expiry` of a check by the times in force.
-fn fill_in_times(expiry: &str, limits: &Limits) -> String {
-    let times = [
-        ("`limits.failover_recent_seconds`", limits.failover_recent_seconds),
-        ("`limits.flush_recent_seconds`", limits.flush_recent_seconds),
-        ("`limits.stall_recent_seconds`", limits.stall_recent_seconds),
-    ];
-    let fill_in = |text: String, (name, seconds)| text.replace(name, &format_exact_duration(seconds));
-    times.into_iter().fold(expiry.to_owned(), fill_in)
-}
-
 /// Renders steps as the items of a list. A step that sets a hold gets a tick when the servers show that hold. Other steps leave
 /// the list when the servers show their result.
 fn render_step_items(steps: &[MarkedStep], view: &ClusterView) -> Markup {
@@ -293,21 +280,6 @@ fn render_value(evidence: &EvidenceValue) -> Markup {
         other => {
             let text = other.to_string();
             html! { bdi { (if text.is_empty() { "none".into() } else { truncate(&text) }) } }
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use rce_diagnosis::checks::CHECKS;
-
-    #[test]
-    fn no_expiry_names_a_limit() {
-        for expiry in CHECKS.iter().filter_map(|check| check.alerting.expiry) {
-            let text = fill_in_times(expiry, &Limits::default());
-
-            assert!(!text.contains("limits."), "{text}");
         }
     }
 }
