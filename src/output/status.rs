@@ -14,7 +14,9 @@ pub use pages::events::render_events_page;
 pub use pages::html::{FAVICON, SCRIPT, STYLESHEET};
 pub use pages::incidents::{render_incident_markdown, render_incident_page};
 pub use pages::not_found::render_not_found_page;
-pub use pages::runbook_pages::{render_runbook_index, render_runbook_page, write_runbook_for_clusters};
+pub use pages::runbook_pages::{
+    render_procedures_page, render_runbook_index, render_runbook_page, write_runbook_for_clusters,
+};
 pub use pages::start_page::render_start_page;
 pub use terminal::markdown::render_plain_text;
 

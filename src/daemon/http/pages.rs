@@ -250,8 +250,11 @@ pub(super) async fn runbook(
     });
 
     if prefers_html(&headers) {
-        let title = check.map_or("Procedures", |check| check.code);
-        return page(&headers, 0, move || status::render_runbook_page(title, &markdown)).await;
+        let render = move || match check {
+            Some(check) => status::render_runbook_page(check, &markdown),
+            None => status::render_procedures_page(&markdown),
+        };
+        return page(&headers, 0, render).await;
     }
     send(&headers, MARKDOWN, 0, || markdown).await
 }

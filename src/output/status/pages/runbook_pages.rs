@@ -16,26 +16,38 @@ use rce_cluster::model::units::format_duration;
 use rce_diagnosis::advice::{to_anchor, write_runbook};
 use rce_diagnosis::checks::{CHECKS, Check};
 
-/// The heading of the section of a runbook that names its metrics.
-const SYMPTOMS: &str = "\n## Symptoms\n";
+/// What precedes the heading of a section in Markdown.
+const SECTION_START: &str = "\n## ";
 
-/// Renders the Markdown of a runbook as a page. The symptoms are folded, because the reader comes from an alert or a finding.
-pub fn render_runbook_page(title: &str, markdown: &str) -> String {
+/// Renders the Markdown of a runbook as a page. Its first section, with the symptoms, is folded, because the reader comes from an alert
+/// or a finding.
+pub fn render_runbook_page(check: &Check, markdown: &str) -> String {
+    let (introduction, sections) = split_before_section(markdown);
+    let (heading, text) = sections.trim_start_matches(SECTION_START).split_once('\n').unwrap_or_default();
+    let (first_section, other_sections) = split_before_section(text);
+
     let render = |markdown| PreEscaped(render_markdown(markdown));
-    let content = html! {
-        article.runbook {
-            @match markdown.split_once(SYMPTOMS) {
-                Some((start, sections)) => {
-                    @let (symptoms, rest) = sections.split_at(sections.find("\n## ").unwrap_or(sections.len()));
-                    (render(start))
-                    details { summary { h2 #symptoms { "Symptoms" } } (render(symptoms)) }
-                    (render(rest))
-                }
-                None => (render(markdown)),
-            }
-        }
+    let article = html! {
+        (render(introduction))
+        details { summary { h2 id=(to_anchor(heading)) { (heading) } } (render(first_section)) }
+        (render(other_sections))
     };
+    render_article_page(check.code, &article)
+}
+
+/// Renders the Markdown of the procedures as a page.
+pub fn render_procedures_page(markdown: &str) -> String {
+    render_article_page("Procedures", &PreEscaped(render_markdown(markdown)))
+}
+
+fn render_article_page(title: &str, article: &Markup) -> String {
+    let content = html! { article.runbook { (article) } };
     Page { title, depth: 1, verdict: None, breadcrumb: Some(title), refresh_seconds: None, content }.render()
+}
+
+/// Splits Markdown before the heading of its next section. The second part is empty if no section follows.
+fn split_before_section(markdown: &str) -> (&str, &str) {
+    markdown.split_at(markdown.find(SECTION_START).unwrap_or(markdown.len()))
 }
 
 /// Returns a runbook as Markdown. Before its first section, it names the clusters in which the check fires or is configured.
@@ -63,7 +75,9 @@ pub fn write_runbook_for_clusters(check: &Check, clusters: &[ClusterStatus<'_>])
     }
 
     let notes = notes.iter().map(|(note, links)| format!("\n{note} {}.\n", join_first(links, 10))).join("");
-    write_runbook(check).replacen("\n## ", &format!("{notes}\n## "), 1)
+    let runbook = write_runbook(check);
+    let (introduction, sections) = split_before_section(&runbook);
+    format!("{introduction}{notes}{sections}")
 }
 
 /// Renders the page that lists all runbooks.

@@ -158,8 +158,8 @@ fn explain_work<'a>(
     let slow = history.work.filter(is_slow);
     if slow.is_some_and(|work| moves_nothing(work.hits, work.misses)) || has_never_had_effect(node, history) {
         let text = format!(
-            "active defragmentation runs without effect, because it cannot move the objects around {}",
-            gaps.trim_end_matches(" between objects")
+            "active defragmentation runs without effect, because it cannot move the objects around {} of gaps",
+            format_bytes(bytes)
         );
         let remedy = "between objects; active defragmentation has no effect: fail over, then restart it";
         return FragmentationCause::new("needs_restart", text, remedy).with_role(role::UNMOVED);
