@@ -10,7 +10,7 @@ use super::ending::{IncidentReference, Problem, RecordQuery};
 use super::root_problems::{RootProblem, list_root_problems, name_problems};
 use super::text_format::Parts;
 use rce_cluster::model::cluster_view::ClusterView;
-use rce_cluster::model::finding::{EvidenceValue, Finding, Placeholder};
+use rce_cluster::model::finding::{EvidenceValue, Finding};
 use rce_cluster::model::plural::format_count;
 use rce_cluster::model::time::WallTime;
 use rce_diagnosis::advice::{Reader, Step};
@@ -71,11 +71,7 @@ impl<'a> TextSources<'a> {
 
     fn has_missing_node(&self, finding: &Finding) -> bool {
         let mut ids = Vec::from_iter(finding.group.iter().flat_map(|group| &group.nodes));
-        for (_, placeholder) in &finding.placeholders {
-            if let Placeholder::Nodes(nodes) = placeholder {
-                ids.extend(nodes);
-            }
-        }
+        ids.extend(finding.roles.all_nodes());
         let mut nodes =
             ids.into_iter().filter_map(|id| self.view.member(*id)).chain(finding.list_members(self.view));
         nodes.any(|node| !node.is_up() && !node.is_busy() && !node.is_loading())

@@ -4,8 +4,8 @@ mod change;
 mod evidence;
 mod fluctuation;
 mod group;
-mod placeholder;
 pub mod role;
+mod roles;
 pub mod situation;
 mod text;
 
@@ -27,7 +27,7 @@ pub use change::{CHANGED_AT_SAME_TIME, Change, ChangeUnit};
 pub use evidence::EvidenceValue;
 pub use fluctuation::Fluctuation;
 pub use group::NodeGroup;
-pub use placeholder::Placeholder;
+pub use roles::{Placeholder, Roles};
 
 /// Result of one check in one poll. A check cannot fail, and *unknown* is never treated as *clear*.
 #[derive(Clone, Debug, PartialEq)]
@@ -114,7 +114,7 @@ pub struct Finding {
     /// steps for all findings.
     pub situation: &'static str,
     /// The values for the placeholders in the steps of the runbook, such as the nodes that `REPLICA` stands for.
-    pub placeholders: Vec<(&'static str, Placeholder)>,
+    pub roles: Roles,
     /// Whether the keys of the finding's shard may exist in one place only. While that is so, other findings leave out the steps that
     /// could delete this last copy.
     pub guards_last_copy: bool,
@@ -260,16 +260,14 @@ impl Finding {
     /// Sets the nodes that a role in the steps of the runbook stands for, in place of those set before.
     #[must_use]
     pub fn with_nodes<'a>(mut self, role: &'static str, nodes: impl IntoIterator<Item = &'a Member>) -> Self {
-        let ids = nodes.into_iter().map(|member| member.id).collect();
-        self.placeholders.retain(|(name, _)| *name != role);
-        self.placeholders.push((role, Placeholder::Nodes(ids)));
+        self.roles = self.roles.with_nodes(role, nodes);
         self
     }
 
     /// As [`Self::with_nodes`], for servers that are not in the cluster.
     #[must_use]
     pub fn with_servers(mut self, role: &'static str, servers: Vec<Target>) -> Self {
-        self.placeholders.push((role, Placeholder::Servers(servers)));
+        self.roles = self.roles.with_servers(role, servers);
         self
     }
 
@@ -282,16 +280,13 @@ impl Finding {
     /// Sets several values for a word in the commands of the runbook. The command is repeated for each value.
     #[must_use]
     pub fn with_words(mut self, name: &'static str, words: Vec<String>) -> Self {
-        self.placeholders.push((name, Placeholder::Words(words)));
+        self.roles = self.roles.with_words(name, words);
         self
     }
 
     /// The nodes that this placeholder in the steps stands for; empty if it is not set.
     pub fn nodes_with_role(&self, role: &str) -> &[NodeId] {
-        match self.placeholders.iter().find(|(name, _)| *name == role) {
-            Some((_, Placeholder::Nodes(ids))) => ids,
-            _ => &[],
-        }
+        self.roles.nodes(role)
     }
 
     /// Joins these findings into one problem. The first finding gets the headline and the details of the whole group, and its former

@@ -7,7 +7,7 @@ use super::step::{ShellCommand, is_caution};
 use crate::checks::guard_user_placeholder;
 use rce_cluster::model::address::{Address, Target};
 use rce_cluster::model::cluster_view::{ClusterView, Member};
-use rce_cluster::model::finding::{Finding, role};
+use rce_cluster::model::finding::{Roles, role};
 use rce_cluster::model::operator::{EXPORTER, REDIS_CLI};
 use rce_cluster::model::shell_quote::quote_for_shell;
 use rce_operations::arguments::Repair;
@@ -60,7 +60,7 @@ impl Command {
 }
 
 pub(super) struct CommandWriter<'a> {
-    pub(super) roles: &'a Finding,
+    pub(super) roles: &'a Roles,
     pub(super) view: &'a ClusterView,
     pub(super) reader: Reader,
     /// The Redis command that the operations of `repair` in this step send, with placeholders.
@@ -276,7 +276,7 @@ impl CommandWriter<'_> {
         let role =
             if word == "ADDRESS" { role::NODE } else { list.or(awaited).or(word.strip_suffix("_ADDRESS"))? };
 
-        let servers = placeholders::find_servers(role, self.roles).iter();
+        let servers = self.roles.servers(role).iter();
         let mut nodes = Vec::from_iter(servers.map(|target| (self.write_address(target), true)));
         let members = match list {
             Some(_) => placeholders::find_nodes(role, self.roles, self.view),
@@ -329,13 +329,8 @@ impl CommandWriter<'_> {
 /// Writes a call of `repair` for a plan. The nodes may have new addresses when the call runs, so `arguments` must not rely on their
 /// addresses.
 pub fn write_planned_repair(view: &ClusterView, reader: Reader, arguments: &str) -> String {
-    let writer = CommandWriter {
-        roles: &Finding::default(),
-        view,
-        reader,
-        sends: None,
-        known: KnownValues::default(),
-    };
+    let writer =
+        CommandWriter { roles: &Roles::default(), view, reader, sends: None, known: KnownValues::default() };
     let consent = if reader == Reader::Program { "--yes" } else { "" };
     let call = format!("{} repair {arguments}", writer.start(EXPORTER));
     join([call, writer.write_lasting_seeds(), writer.write_access(), consent.to_owned()])

@@ -18,7 +18,7 @@ use std::collections::BTreeMap;
 use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::control_characters::replace_control_characters;
-use rce_cluster::model::finding::{Finding, Placeholder, role};
+use rce_cluster::model::finding::{Finding, Placeholder, Roles, role};
 use rce_cluster::model::formats::join_first;
 use rce_cluster::model::shell_quote::quote_for_shell;
 use rce_cluster::shard::find_winner;
@@ -34,10 +34,20 @@ pub(super) const MAX_NAMED_NODES: usize = 3;
 const NODE_FIELDS: [&str; 9] =
     ["FILE", "NAME", "ADDRESS", "HOST", "ANNOUNCED_PORT", "BUS_PORT", "PORT", "ID", "IP"];
 
+/// Returns the roles for the steps of a finding's runbook. Unless the check has set `NODE`, that is the first node of the subject.
+pub(super) fn complete_roles(finding: &Finding, view: &ClusterView) -> Roles {
+    let roles = finding.roles.clone();
+    let subject = finding.subject.nodes.first().and_then(|label| view.member_by_label(label));
+    match subject {
+        Some(node) if roles.get(role::NODE).is_none() => roles.with_nodes(role::NODE, [node]),
+        _ => roles,
+    }
+}
+
 /// Whether a text names a role that no node has.
-pub(super) fn lacks_a_node(text: &str, finding: &Finding) -> bool {
+pub(super) fn lacks_a_node(text: &str, roles: &Roles) -> bool {
     let mut words = text.split(ends_word);
-    words.any(|word| finding.placeholders.iter().any(|(name, nodes)| *name == word && is_empty(nodes)))
+    words.any(|word| roles.entries().iter().any(|(name, nodes)| *name == word && is_empty(nodes)))
 }
 
 pub(super) fn ends_word(c: char) -> bool {
@@ -53,9 +63,9 @@ fn is_empty(placeholder: &Placeholder) -> bool {
 }
 
 /// The nodes of all roles that a text names.
-pub(super) fn find_named_nodes<'a>(text: &str, finding: &Finding, view: &'a ClusterView) -> Vec<&'a Member> {
+pub(super) fn find_named_nodes<'a>(text: &str, roles: &Roles, view: &'a ClusterView) -> Vec<&'a Member> {
     let mut nodes: Vec<&Member> = Vec::new();
-    for node in text.split(ends_word).flat_map(|word| find_nodes(word, finding, view)) {
+    for node in text.split(ends_word).flat_map(|word| find_nodes(word, roles, view)) {
         if !nodes.iter().any(|known| known.id == node.id) {
             nodes.push(node);
         }
@@ -65,39 +75,34 @@ pub(super) fn find_named_nodes<'a>(text: &str, finding: &Finding, view: &'a Clus
 
 /// Replaces the placeholders in the text of a step, except between backquotes. Each value is written as inline code, so that the name of a
 /// node cannot inject Markdown.
-pub(super) fn fill_in_text(template: &str, finding: &Finding, view: &ClusterView) -> String {
-    fill_in_short_text(template, finding, view, usize::MAX)
+pub(super) fn fill_in_text(template: &str, roles: &Roles, view: &ClusterView) -> String {
+    fill_in_short_text(template, roles, view, usize::MAX)
 }
 
 /// Fills in a text like [`fill_in_text`], but names at most `limit` nodes for each role.
-pub(super) fn fill_in_short_text(
-    template: &str,
-    finding: &Finding,
-    view: &ClusterView,
-    limit: usize,
-) -> String {
+pub(super) fn fill_in_short_text(template: &str, roles: &Roles, view: &ClusterView, limit: usize) -> String {
     let mut parts = Vec::new();
     for (index, part) in template.split('`').enumerate() {
         let is_code = index % 2 == 1;
         parts.push(if is_code {
             part.to_owned()
         } else {
-            replace_words(part, |word| format_as_code(word, finding, view, limit))
+            replace_words(part, |word| format_as_code(word, roles, view, limit))
         });
     }
     parts.join("`")
 }
 
 /// Formats the value of a placeholder as code, for a text. Returns `None` if the word is no placeholder.
-fn format_as_code(word: &str, finding: &Finding, view: &ClusterView, limit: usize) -> Option<String> {
-    let mut values = find_values(word, finding, view);
+fn format_as_code(word: &str, roles: &Roles, view: &ClusterView, limit: usize) -> Option<String> {
+    let mut values = find_values(word, roles, view);
     let limit = limit.max(values.len());
-    values.extend(find_servers(word, finding).iter().map(Target::to_string));
+    values.extend(roles.servers(word).iter().map(Target::to_string));
     for value in &mut values {
         *value = to_code(value);
     }
 
-    for member in find_nodes(word, finding, view) {
+    for member in find_nodes(word, roles, view) {
         let name = view.host_name(member).map(|name| format!(" ({})", to_code(name)));
         let address = member.find_new_address().map_or_else(|| member.label.to_string(), Target::to_string);
         values.push(to_code(&address) + &name.unwrap_or_default());
@@ -113,13 +118,13 @@ pub(super) fn to_code(text: &str) -> String {
 
 /// Counts how often a command with these words is repeated. For example, `REPLICA_HOST` gives 3 if three nodes have the role `REPLICA`, and
 /// 0 if no node has that role. A command without placeholders gives 1.
-pub(super) fn count_repetitions(words: &[&str], finding: &Finding, view: &ClusterView) -> usize {
+pub(super) fn count_repetitions(words: &[&str], roles: &Roles, view: &ClusterView) -> usize {
     let mut repetitions = 1;
     for word in words.iter().flat_map(|word| word.split(ends_word)) {
-        if has_no_node(word, finding) {
+        if has_no_node(word, roles) {
             return 0;
         }
-        repetitions = repetitions.max(find_values(word, finding, view).len());
+        repetitions = repetitions.max(find_values(word, roles, view).len());
     }
     repetitions
 }
@@ -129,21 +134,15 @@ pub(super) fn count_repetitions(words: &[&str], finding: &Finding, view: &Cluste
 #[derive(Default)]
 pub(super) struct KnownValues<'a> {
     words: RefCell<BTreeMap<String, Vec<String>>>,
-    roles: RefCell<BTreeMap<String, Vec<&'a Member>>>,
+    nodes: RefCell<BTreeMap<String, Vec<&'a Member>>>,
 }
 
 impl<'a> KnownValues<'a> {
     /// Fills in a word of a command, for the repetition with this index.
-    pub(super) fn fill_in_word(
-        &self,
-        word: &str,
-        index: usize,
-        finding: &Finding,
-        view: &ClusterView,
-    ) -> String {
+    pub(super) fn fill_in_word(&self, word: &str, index: usize, roles: &Roles, view: &ClusterView) -> String {
         let mut words = self.words.borrow_mut();
         replace_words(word, |word| {
-            let values = words.entry(word.to_owned()).or_insert_with(|| find_values(word, finding, view));
+            let values = words.entry(word.to_owned()).or_insert_with(|| find_values(word, roles, view));
             values.get(index).or(values.last()).cloned()
         })
     }
@@ -153,11 +152,11 @@ impl<'a> KnownValues<'a> {
         &self,
         role: &str,
         index: usize,
-        finding: &Finding,
+        roles: &Roles,
         view: &'a ClusterView,
     ) -> Option<&'a Member> {
-        let mut roles = self.roles.borrow_mut();
-        let nodes = roles.entry(role.to_owned()).or_insert_with(|| find_nodes(role, finding, view));
+        let mut known = self.nodes.borrow_mut();
+        let nodes = known.entry(role.to_owned()).or_insert_with(|| find_nodes(role, roles, view));
         nodes.get(index).or(nodes.last()).copied()
     }
 }
@@ -181,8 +180,8 @@ pub(super) fn replace_words(text: &str, mut find_value: impl FnMut(&str) -> Opti
 }
 
 /// Returns the values of a placeholder. The list is empty if the word is no placeholder, or if its value is not known.
-pub(super) fn find_values(word: &str, finding: &Finding, view: &ClusterView) -> Vec<String> {
-    for (name, placeholder) in &finding.placeholders {
+pub(super) fn find_values(word: &str, roles: &Roles, view: &ClusterView) -> Vec<String> {
+    for (name, placeholder) in roles.entries() {
         if *name == word
             && let Placeholder::Words(words) = placeholder
         {
@@ -201,9 +200,9 @@ pub(super) fn find_values(word: &str, finding: &Finding, view: &ClusterView) -> 
         },
     };
 
-    match find_servers(role, finding) {
+    match roles.servers(role) {
         [] => {
-            let nodes = find_nodes(role, finding, view).into_iter();
+            let nodes = find_nodes(role, roles, view).into_iter();
             nodes.filter_map(|member| read_field(member, field, view)).collect()
         }
         servers => servers.iter().filter_map(|target| read_target(target, field)).collect(),
@@ -211,33 +210,19 @@ pub(super) fn find_values(word: &str, finding: &Finding, view: &ClusterView) -> 
 }
 
 /// Whether a placeholder belongs to a role that no node has.
-pub(super) fn has_no_node(word: &str, finding: &Finding) -> bool {
-    if finding.placeholders.iter().any(|(name, _)| *name == word) {
+pub(super) fn has_no_node(word: &str, roles: &Roles) -> bool {
+    if roles.get(word).is_some() {
         return false;
     }
     let Some((role, _)) = word.split_once('_') else { return false };
-    finding.placeholders.iter().any(|(name, nodes)| *name == role && is_empty(nodes))
+    roles.entries().iter().any(|(name, nodes)| *name == role && is_empty(nodes))
 }
 
-/// The servers outside of the cluster that have a role in a finding.
-pub(super) fn find_servers<'a>(role: &str, finding: &'a Finding) -> &'a [Target] {
-    match finding.placeholders.iter().find(|(name, _)| *name == role) {
-        Some((_, Placeholder::Servers(targets))) => targets,
-        _ => &[],
+pub(super) fn find_nodes<'a>(role: &str, roles: &Roles, view: &'a ClusterView) -> Vec<&'a Member> {
+    if role == ANY && roles.get(ANY).is_none() {
+        return Vec::from_iter(view.any_replying_member());
     }
-}
-
-pub(super) fn find_nodes<'a>(role: &str, finding: &Finding, view: &'a ClusterView) -> Vec<&'a Member> {
-    match finding.placeholders.iter().find(|(name, _)| *name == role) {
-        Some((_, Placeholder::Nodes(ids))) => ids.iter().filter_map(|id| view.member(*id)).collect(),
-        Some(_) => Vec::new(),
-        None if role == role::NODE => {
-            let label = finding.subject.nodes.first();
-            label.and_then(|label| view.member_by_label(label)).into_iter().collect()
-        }
-        None if role == ANY => view.any_replying_member().into_iter().collect(),
-        None => Vec::new(),
-    }
+    roles.nodes(role).iter().filter_map(|id| view.member(*id)).collect()
 }
 
 fn read_field(member: &Member, field: &str, view: &ClusterView) -> Option<String> {

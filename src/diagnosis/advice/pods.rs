@@ -8,7 +8,7 @@ use super::host_actions::ACTION_KINDS;
 use super::placeholders;
 use super::step::{HostAction, MarkedStep, ShellCommand, Step};
 use rce_cluster::model::cluster_view::ClusterView;
-use rce_cluster::model::finding::Finding;
+use rce_cluster::model::finding::Roles;
 use rce_cluster::model::formats::join_first;
 use rce_cluster::model::shell_quote::quote_for_shell;
 
@@ -47,10 +47,10 @@ pub(super) fn change_manifest(steps: &mut Vec<MarkedStep>, operation: usize) {
 
 /// Builds the step that keeps Kubernetes from starting the nodes with `role`. Only a person gets its commands, because somebody must first
 /// check that the server does not run.
-pub(super) fn keep_stopped(role: &str, finding: &Finding, view: &ClusterView, reader: Reader) -> Step {
+pub(super) fn keep_stopped(role: &str, roles: &Roles, view: &ClusterView, reader: Reader) -> Step {
     let mut commands = Vec::new();
     if reader == Reader::Person {
-        for node in placeholders::find_nodes(role, finding, view) {
+        for node in placeholders::find_nodes(role, roles, view) {
             let Some(pod) = view.pod_of(node) else { continue };
             let name = quote_for_shell(pod.name);
             let namespace = quote_for_shell(pod.namespace);
@@ -60,7 +60,7 @@ pub(super) fn keep_stopped(role: &str, finding: &Finding, view: &ClusterView, re
     }
 
     Step {
-        text: format!("Keep {} {KEEP_POD_STOPPED}", placeholders::fill_in_text(role, finding, view)),
+        text: format!("Keep {} {KEEP_POD_STOPPED}", placeholders::fill_in_text(role, roles, view)),
         commands,
     }
 }

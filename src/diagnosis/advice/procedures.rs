@@ -23,7 +23,7 @@ pub(super) use copies::describe_stakes;
 use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
-use rce_cluster::model::finding::{Finding, role};
+use rce_cluster::model::finding::{Finding, Roles, role};
 use rce_cluster::shard::{Presence, Votes, find_heir, find_possible_owner, find_winner};
 pub(super) use rivals::describe_ages;
 
@@ -56,7 +56,7 @@ pub(super) struct Procedure {
     /// The anchor of the procedure's heading in the page of procedures.
     pub(super) name: &'static str,
     /// Chooses the nodes and words that fill in the steps of the procedure.
-    pub(super) assign_roles: fn(&Call<'_>) -> Finding,
+    pub(super) assign_roles: fn(&Call<'_>) -> Roles,
 }
 
 static PROCEDURES: &[Procedure] = &[
@@ -104,8 +104,8 @@ impl Procedure {
     }
 
     /// Returns what the commands of this procedure do to the nodes in `roles`.
-    pub(super) fn find_effect(&self, call: &Call<'_>, roles: &Finding) -> StepEffect {
-        let ids = |role| roles.nodes_with_role(role).to_vec();
+    pub(super) fn find_effect(&self, call: &Call<'_>, roles: &Roles) -> StepEffect {
+        let ids = |role| roles.nodes(role).to_vec();
         let (kind, nodes, holders) = match self.name {
             SAVE_A_COPY => (EffectKind::Save, ids(role::RUNNING), Vec::new()),
             HOLD_BACK_SYNCS => (EffectKind::Hold, Vec::new(), ids(role::HOLDING)),
@@ -173,38 +173,37 @@ impl Progress {
     }
 
     /// Records the effect of the procedure `name`, whose steps were filled in with `roles`. `ids` are the nodes of its first argument.
-    pub(super) fn record(&mut self, name: &str, ids: &[NodeId], roles: &Finding) {
+    pub(super) fn record(&mut self, name: &str, ids: &[NodeId], roles: &Roles) {
         match name {
             SAVE_A_COPY => {
                 self.saved.extend(ids);
-                self.files.extend(roles.nodes_with_role(role::RUNNING));
+                self.files.extend(roles.nodes(role::RUNNING));
             }
             HOLD_BACK_SYNCS => {
-                self.holding.extend(roles.nodes_with_role(role::HOLDING));
-                self.has_outside_hold |= !placeholders::find_servers(role::HOLDING, roles).is_empty();
+                self.holding.extend(roles.nodes(role::HOLDING));
+                self.has_outside_hold |= !roles.servers(role::HOLDING).is_empty();
             }
             ALLOW_SYNCS => {
                 self.released.extend(ids);
-                for id in roles.nodes_with_role(role::RESCUED) {
+                for id in roles.nodes(role::RESCUED) {
                     if !self.files.contains(id) {
                         self.files.push(*id);
                     }
                 }
             }
             REPAIR_DISK => {
-                self.repaired
-                    .extend([role::FAILING, role::UNCHECKED].map(|it| roles.nodes_with_role(it)).concat());
-                self.repaired_outsiders.extend_from_slice(placeholders::find_servers(OUTSIDER, roles));
+                self.repaired.extend([role::FAILING, role::UNCHECKED].map(|it| roles.nodes(it)).concat());
+                self.repaired_outsiders.extend_from_slice(roles.servers(OUTSIDER));
             }
             // The person has chosen the newer copy. A restore of the older one would only bring deleted keys back.
             CHOOSE_COPY => {
-                let decided = [role::POSTPONED, role::PREFERRED].map(|it| roles.nodes_with_role(it)).concat();
+                let decided = [role::POSTPONED, role::PREFERRED].map(|it| roles.nodes(it)).concat();
                 self.files.retain(|id| !decided.contains(id));
                 self.copied.retain(|id| !decided.contains(id));
             }
             PROMOTE | TAKE_OVER => self.promoted.extend(ids),
             GIVE_UP => self.given_up.extend(ids),
-            RESTORE_KEYS if !roles.nodes_with_role(role::TARGET).is_empty() => {
+            RESTORE_KEYS if !roles.nodes(role::TARGET).is_empty() => {
                 self.files.clear();
                 self.copied.clear();
             }
@@ -287,7 +286,7 @@ pub(super) struct Call<'a> {
     /// The arguments of the call. Each is a placeholder of the caller, such as `REPLICA`, or a literal value between backquotes.
     pub(super) arguments: &'a [&'a str],
     /// The roles of the caller, which is a runbook or another procedure.
-    pub(super) caller: &'a Finding,
+    pub(super) caller: &'a Roles,
     /// The finding that the steps are for.
     pub(super) finding: &'a Finding,
     pub(super) view: &'a ClusterView,
@@ -302,8 +301,8 @@ impl<'a> Call<'a> {
     }
 
     /// Returns new roles in which the nodes of the first argument have `role`.
-    fn name_nodes(&self, role: &'static str) -> Finding {
-        Finding::default().with_nodes(role, self.nodes(0))
+    fn name_nodes(&self, role: &'static str) -> Roles {
+        Roles::default().with_nodes(role, self.nodes(0))
     }
 
     /// The nodes of the first argument whose presence is one of those listed.
@@ -315,7 +314,7 @@ impl<'a> Call<'a> {
 
     /// Returns the servers outside the cluster that the argument at `position` stands for.
     fn servers(&self, position: usize) -> &'a [Target] {
-        self.arguments.get(position).map_or(&[], |role| placeholders::find_servers(role, self.caller))
+        self.arguments.get(position).map_or(&[], |role| self.caller.servers(role))
     }
 
     /// Returns the values of the argument at `position`: the text between its backquotes, or else the values of that placeholder.

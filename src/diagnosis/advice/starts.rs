@@ -28,8 +28,8 @@ pub(super) fn add_advice(marked: &mut MarkedStep, finding: &Finding, view: &Clus
     let places = if view.has_pods() { PLACES_IN_POD } else { PLACES_ON_HOST };
     *text += &format!(" If {server} exits again, {places}.");
 
-    let crashing = find_nodes(role::CRASHING, finding, view).into_iter();
-    let with_restarts = crashing.zip(find_values(role::RESTARTS, finding, view));
+    let crashing = find_nodes(role::CRASHING, &finding.roles, view).into_iter();
+    let with_restarts = crashing.zip(find_values(role::RESTARTS, &finding.roles, view));
     let started = Vec::from_iter(with_restarts.filter(|(node, _)| action.nodes.contains(&node.label)));
     for (node, restarts) in started.iter().take(MAX_NAMED_NODES) {
         *text += &format!(" {} {restarts}, and is down again.", to_code(&node.label));

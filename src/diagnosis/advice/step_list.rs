@@ -13,7 +13,7 @@ use super::warnings::Warnings;
 use super::{placeholders, pods, replacements, starts};
 use crate::checks::Check;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
-use rce_cluster::model::finding::{Finding, role};
+use rce_cluster::model::finding::{Finding, Roles, role};
 use rce_cluster::model::service::ServiceFacts;
 use rce_cluster::model::sorting::Order;
 
@@ -72,16 +72,17 @@ impl<'a> StepList<'a> {
         self.skips_settings =
             templates.len() > 1 && templates.iter().any(is_set_back) && lacks_config_set(&self.view.facts);
 
+        let roles = placeholders::complete_roles(self.finding, self.view);
         for (position, template) in templates.iter().enumerate() {
             self.operation = position;
             let first = self.steps.len();
-            self.add(template, self.finding, "");
+            self.add(template, &roles, "");
 
             if let Some(server) = template.keeps_stopped
                 && self.steps.len() > first
                 && self.view.has_pods()
             {
-                let step = pods::keep_stopped(server, self.finding, self.view, self.reader);
+                let step = pods::keep_stopped(server, &roles, self.view, self.reader);
                 self.steps.insert(first, MarkedStep::new(step, position));
             }
         }
@@ -114,7 +115,7 @@ impl<'a> StepList<'a> {
     }
 
     /// Adds a step, or the steps of the procedure that it calls. `reason` replaces the word `REASON` in the template.
-    fn add(&mut self, template: &StepTemplate<'static>, roles: &Finding, reason: &str) {
+    fn add(&mut self, template: &StepTemplate<'static>, roles: &Roles, reason: &str) {
         let is_skipped = (self.skips_settings && template.calls(CHANGE_SETTING))
             || (template.is_for_pods && !self.view.has_pods());
         if self.has_ended || is_skipped {
@@ -157,7 +158,7 @@ impl<'a> StepList<'a> {
     }
 
     /// Adds the steps of a procedure, and records what they do.
-    pub(super) fn call(&mut self, name: &str, arguments: &[&str], caller: &Finding, reason: &str) {
+    pub(super) fn call(&mut self, name: &str, arguments: &[&str], caller: &Roles, reason: &str) {
         let Some(procedure) = Procedure::find(name) else { return };
         let call =
             Call { arguments, caller, finding: self.finding, view: self.view, progress: &self.progress };
@@ -210,7 +211,7 @@ impl<'a> StepList<'a> {
         }
     }
 
-    fn add_single(&mut self, template: &StepTemplate<'static>, text: String, roles: &Finding) {
+    fn add_single(&mut self, template: &StepTemplate<'static>, text: String, roles: &Roles) {
         let Some(mut commands) = self.write_commands(template, roles) else { return };
         let needs_manifest = self.view.has_pods() && pods::remove_saving_commands(&mut commands);
         if !needs_manifest || !commands.is_empty() {
@@ -226,7 +227,7 @@ impl<'a> StepList<'a> {
         template: &StepTemplate<'static>,
         text: String,
         commands: Vec<Command>,
-        roles: &Finding,
+        roles: &Roles,
     ) {
         let endangered = self.find_endangered(template, roles);
         if template.endangers != Endangered::Nothing
@@ -278,7 +279,7 @@ impl<'a> StepList<'a> {
 
     /// Writes the commands of a step. For a manual step, it adds an entry whose comment names the host. Returns `None` if the template has
     /// commands and none of them applies.
-    fn write_commands(&self, template: &StepTemplate<'_>, roles: &Finding) -> Option<Vec<Command>> {
+    fn write_commands(&self, template: &StepTemplate<'_>, roles: &Roles) -> Option<Vec<Command>> {
         let writer = CommandWriter {
             roles,
             view: self.view,
@@ -305,13 +306,13 @@ impl<'a> StepList<'a> {
     }
 
     /// The nodes on whose hosts a step is done: those that it names as its hosts, or else in its text.
-    fn find_acted_nodes(&self, step: &StepTemplate<'_>, roles: &Finding) -> Vec<&'a Member> {
+    fn find_acted_nodes(&self, step: &StepTemplate<'_>, roles: &Roles) -> Vec<&'a Member> {
         let nodes = placeholders::find_named_nodes(step.host.unwrap_or_default(), roles, self.view);
         if nodes.is_empty() { placeholders::find_named_nodes(step.text, roles, self.view) } else { nodes }
     }
 
     /// Returns the manual action of a step with its nodes, and records its effect.
-    fn record_action(&mut self, name: &'static str, step: &StepTemplate<'_>, roles: &Finding) -> HostAction {
+    fn record_action(&mut self, name: &'static str, step: &StepTemplate<'_>, roles: &Roles) -> HostAction {
         let nodes = self.find_acted_nodes(step, roles);
         let effect = ActionEffect::from_name(name);
         if effect == ActionEffect::BringsBack {
@@ -329,9 +330,7 @@ impl<'a> StepList<'a> {
 
         let mut labels = Vec::from_iter(nodes.iter().map(|node| node.label.clone()));
         for word in step.host.unwrap_or_default().split(placeholders::ends_word) {
-            labels.extend(
-                placeholders::find_servers(word, roles).iter().map(|server| server.to_string().into()),
-            );
+            labels.extend(roles.servers(word).iter().map(|server| server.to_string().into()));
         }
         HostAction { name, nodes: labels }
     }
@@ -350,7 +349,7 @@ impl<'a> StepList<'a> {
         let saved = progress.files.iter().chain(&progress.copied).find_map(|id| view.member(*id));
         let primaries = saved.map(|node| progress.find_next_primaries(node, view)).unwrap_or_default();
         let target = primaries.into_iter().find(|it| it.is_up() && !progress.saved.contains(&it.id));
-        let roles = Finding::default().with_nodes(role::TARGET, target.or(view.any_replying_member()));
+        let roles = Roles::default().with_nodes(role::TARGET, target.or(view.any_replying_member()));
         self.call(RESTORE_KEYS, &[role::TARGET, NONE], &roles, "");
     }
 }

@@ -9,7 +9,7 @@ use super::step_list::StepList;
 use super::templates::{self, Section};
 use crate::checks::{Check, CheckResult, NODE_FAILED, find_check};
 use rce_cluster::model::cluster_view::ClusterView;
-use rce_cluster::model::finding::{Finding, Placeholder, role, situation};
+use rce_cluster::model::finding::{Finding, Placeholder, Roles, role, situation};
 use rce_cluster::model::shell_quote::quote_for_shell;
 use rce_operations::arguments::{Operation, Repair};
 use rce_operations::nodes::find_node;
@@ -105,7 +105,8 @@ pub(super) fn build_last_resort(
         list.add_all(templates);
         list.offer_restore();
         if !list.steps.is_empty() {
-            let text = placeholders::fill_in_text(condition, finding, view);
+            let text =
+                placeholders::fill_in_text(condition, &placeholders::complete_roles(finding, view), view);
             return Some(LastResort { text, steps: list.steps });
         }
     }
@@ -113,7 +114,7 @@ pub(super) fn build_last_resort(
     let mut list = StepList::new(check, finding, view, reader);
     list.add_all(&section.steps);
     let missing = list.start_again_without_missing_nodes();
-    let roles = Finding::default().with_nodes(role::GONE, missing);
+    let roles = Roles::default().with_nodes(role::GONE, missing);
     list.call(REPLACE, &[role::GONE], &roles, "");
     list.offer_restore();
 
@@ -127,7 +128,7 @@ fn find_group_roles(finding: &Finding) -> Option<Finding> {
     let group = finding.group.clone().filter(|group| finding.carries_group && !group.roles.is_empty())?;
     Some(Finding {
         situation: situation::AWAY_TOGETHER,
-        placeholders: group.roles.clone(),
+        roles: group.roles.clone(),
         group: Some(group),
         ..Finding::default()
     })
@@ -144,8 +145,8 @@ fn find_section(check: &Check, situation: &str) -> Section<'static> {
 /// Builds the last step for a finding from pasted text, which tells the reader to run `check` on the live cluster.
 fn build_live_check_step(finding: &Finding, view: &ClusterView) -> MarkedStep {
     let member = view.members.iter().find(|member| member.is_up() && !member.is_failed);
-    let seed = match finding.placeholders.iter().find(|(name, _)| *name == role::SEED) {
-        Some((_, Placeholder::Servers(servers))) => servers.first().map(ToString::to_string),
+    let seed = match finding.roles.get(role::SEED) {
+        Some(Placeholder::Servers(servers)) => servers.first().map(ToString::to_string),
         _ => member.map(|member| member.label.to_string()),
     };
     let seed = seed.as_deref().unwrap_or("HOST:PORT");

@@ -5,7 +5,7 @@ use super::templates::StepTemplate;
 use super::{placeholders, starts};
 use crate::checks::{Check, SLOTS_UNCOVERED};
 use rce_cluster::model::cluster_view::ClusterView;
-use rce_cluster::model::finding::{Finding, role};
+use rce_cluster::model::finding::{Finding, Roles, role};
 use rce_cluster::shard::would_take_unassigned_slots;
 
 /// The warning before a step that reconnects nodes while any shard has a split brain that this list does not handle.
@@ -56,7 +56,7 @@ impl Warnings {
     pub(super) fn take_due(
         &mut self,
         step: &StepTemplate<'_>,
-        roles: &Finding,
+        roles: &Roles,
         progress: &Progress,
         view: &ClusterView,
     ) -> Vec<String> {
@@ -88,7 +88,7 @@ impl Warnings {
     fn find_reason_to_assign_slots(
         &self,
         step: &StepTemplate<'_>,
-        roles: &Finding,
+        roles: &Roles,
         view: &ClusterView,
     ) -> Option<&'static str> {
         if can_return_former_owner(step, roles, view) {
@@ -121,7 +121,7 @@ fn leaves_unassigned_slots(check: &Check, finding: &Finding, view: &ClusterView)
 }
 
 /// Whether a step can bring back a primary that would take unassigned slots. A repair of the network can reconnect any node that runs.
-fn can_return_former_owner(template: &StepTemplate<'_>, roles: &Finding, view: &ClusterView) -> bool {
+fn can_return_former_owner(template: &StepTemplate<'_>, roles: &Roles, view: &ClusterView) -> bool {
     let mut nodes = Vec::new();
     if template.action.is_some_and(|name| starts::is_start(name) || template.reconnects_nodes) {
         nodes = placeholders::find_named_nodes(template.text, roles, view);

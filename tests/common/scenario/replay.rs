@@ -367,7 +367,7 @@ fn list_rejoining_nodes(steps: &[MarkedStep], view: &ClusterView) -> Vec<NodeId>
 
 /// The nodes of which a finding says that they may have the last copy.
 fn list_silent_copies(finding: &Finding) -> Vec<NodeId> {
-    match finding.placeholders.iter().find(|(role, _)| *role == "SILENT") {
+    match finding.roles.entries().iter().find(|(role, _)| *role == "SILENT") {
         Some((_, Placeholder::Nodes(ids))) => ids.clone(),
         _ => Vec::new(),
     }

@@ -43,7 +43,7 @@ impl Diagnosis {
         let mut findings = Vec::new();
         for check_result in result.problems.check_results().iter().filter(|it| is_compared(it.check.code)) {
             for finding in check_result.state.findings() {
-                let servers = finding.placeholders.iter().flat_map(|(_, placeholder)| match placeholder {
+                let servers = finding.roles.entries().iter().flat_map(|(_, placeholder)| match placeholder {
                     Placeholder::Servers(targets) => targets.clone(),
                     _ => Vec::new(),
                 });

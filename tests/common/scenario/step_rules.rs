@@ -34,7 +34,7 @@ pub fn find_placeholder(text: &str, finding: &Finding) -> Option<String> {
     if text.contains("CLUSTER SETSLOT") || text.contains("CLUSTER MIGRATESLOTS") {
         known.push("IMPORTING NODE");
     }
-    for (_, placeholder) in &finding.placeholders {
+    for (_, placeholder) in finding.roles.entries() {
         if let Placeholder::Words(values) = placeholder {
             known.extend(values.iter().map(String::as_str));
         }

@@ -103,7 +103,7 @@ fn assert_finding_has_steps(result: &PollResult, open: OpenFinding<'_>, cluster:
 
 fn list_group_roles(finding: &Finding) -> &[(&'static str, Placeholder)] {
     match &finding.group {
-        Some(group) if finding.carries_group => &group.roles,
+        Some(group) if finding.carries_group => group.roles.entries(),
         _ => &[],
     }
 }
@@ -157,7 +157,7 @@ fn hash_finding(code: &str, finding: &Finding, cluster: u64) -> u64 {
     let mut hasher = DefaultHasher::new();
     (cluster, code, finding.situation, &finding.subject.nodes).hash(&mut hasher);
 
-    for (name, placeholder) in finding.placeholders.iter().chain(list_group_roles(finding)) {
+    for (name, placeholder) in finding.roles.entries().iter().chain(list_group_roles(finding)) {
         name.hash(&mut hasher);
         match placeholder {
             Placeholder::Nodes(ids) => ids.hash(&mut hasher),

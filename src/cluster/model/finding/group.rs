@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::placeholder::Placeholder;
+use super::roles::Roles;
 use crate::model::cluster_nodes::NodeId;
 
 /// Nodes that have the same problem.
@@ -17,5 +17,5 @@ pub struct NodeGroup {
     pub title: String,
     /// The values for the placeholders in the steps for nodes that are down together. If this is empty, the group shows the steps of
     /// the finding that represents it.
-    pub roles: Vec<(&'static str, Placeholder)>,
+    pub roles: Roles,
 }

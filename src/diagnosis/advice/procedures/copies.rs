@@ -6,20 +6,20 @@ use super::Call;
 use crate::advice::placeholders::{MAX_NAMED_NODES, find_values, to_code};
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
-use rce_cluster::model::finding::{Finding, role, situation};
+use rce_cluster::model::finding::{Finding, Roles, role, situation};
 use rce_cluster::model::slots::SlotSet;
 use rce_cluster::shard::Presence::Silent;
 use rce_cluster::shard::{compare_copies, count_extra_keys, rank_replicas};
 
 /// Assigns the roles for a save to disk. The argument has nodes, or servers that are in no cluster.
-pub(super) fn save_to_disk(call: &Call<'_>) -> Finding {
+pub(super) fn save_to_disk(call: &Call<'_>) -> Roles {
     match call.servers(0) {
         [] => call.name_nodes("SAVING"),
-        servers => Finding::default().with_servers("SAVING", servers.to_vec()),
+        servers => Roles::default().with_servers("SAVING", servers.to_vec()),
     }
 }
 
-pub(super) fn save_copy(call: &Call<'_>) -> Finding {
+pub(super) fn save_copy(call: &Call<'_>) -> Roles {
     let mut running = Vec::new();
     let mut away = Vec::new();
     let mut emptied = Vec::new();
@@ -44,7 +44,7 @@ pub(super) fn save_copy(call: &Call<'_>) -> Finding {
     let mut unheld = away.clone();
     unheld.retain(|node| call.has_role(node, role::MISSED_DELETION) && !call.view.is_stopped(node));
 
-    Finding::default()
+    Roles::default()
         .with_nodes("UNHELD", unheld)
         .with_nodes(role::RUNNING, running)
         .with_nodes(role::HIDING, hiding)
@@ -68,7 +68,7 @@ fn may_withhold_keys(node: &Member, view: &ClusterView) -> bool {
         || view.primary_of(node).is_some_and(|primary| count_extra_keys(primary, node) > 0)
 }
 
-pub(super) fn save_on_host(call: &Call<'_>) -> Finding {
+pub(super) fn save_on_host(call: &Call<'_>) -> Roles {
     // `save_copy` already has a step on the host for the nodes that are known to have missed a deletion.
     let mut silent = call.nodes_that_are(&[Silent]);
     silent.retain(|node| !call.has_role(node, role::MISSED_DELETION));
@@ -79,7 +79,7 @@ pub(super) fn save_on_host(call: &Call<'_>) -> Finding {
 /// that were saved by another list of steps.
 ///
 /// A call without a second argument means that the primaries lack their data, so a backup can be a source, too.
-pub(super) fn restore(call: &Call<'_>) -> Finding {
+pub(super) fn restore(call: &Call<'_>) -> Roles {
     let view = call.view;
     let progress = call.progress;
     let target = call.nodes(0).into_iter().find(|node| progress.is_running(node, view));
@@ -101,7 +101,7 @@ pub(super) fn restore(call: &Call<'_>) -> Finding {
     }
 
     let offered = remove_older_copies(view, &filed);
-    Finding::default()
+    Roles::default()
         .with_nodes(role::TARGET, target)
         .with_nodes("RECEIVER", if offers_backup { target } else { None })
         .with_nodes("ENTRY", if copied.is_empty() { None } else { target })
@@ -161,7 +161,7 @@ pub(in crate::advice) fn describe_stakes(
 ) -> Option<String> {
     let mut parts = Vec::new();
     for (id, figures) in
-        finding.nodes_with_role(role::UNSAVED).iter().zip(find_values(role::STAKES, finding, view))
+        finding.nodes_with_role(role::UNSAVED).iter().zip(find_values(role::STAKES, &finding.roles, view))
     {
         let node = nodes.iter().take(MAX_NAMED_NODES).find(|node| node.id == *id && !figures.is_empty());
         parts.extend(node.map(|node| format!("{} {figures}", to_code(&node.label))));

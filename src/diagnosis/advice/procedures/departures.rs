@@ -4,7 +4,7 @@ use itertools::Itertools;
 
 use super::Call;
 use rce_cluster::model::cluster_view::Member;
-use rce_cluster::model::finding::{Finding, role};
+use rce_cluster::model::finding::{Roles, role};
 use rce_cluster::model::sorting::Ordered;
 use rce_cluster::shard::{Presence, rank_replicas};
 use rce_operations::holds::list_endangered_replicas;
@@ -12,7 +12,7 @@ use rce_operations::topology::forget::list_remaining_replicas;
 
 /// Assigns the roles for ending a hold of full syncs. The argument has the primaries that may have a hold. `repair release` refuses while a
 /// replica with keys waits for a sync, so such a replica gets `repair rejoin` instead.
-pub(super) fn give_up_hold(call: &Call<'_>) -> Finding {
+pub(super) fn give_up_hold(call: &Call<'_>) -> Roles {
     let mut waiting = Vec::new();
     let mut holding = Vec::new();
     let mut idle = Vec::new();
@@ -31,7 +31,7 @@ pub(super) fn give_up_hold(call: &Call<'_>) -> Finding {
         }
     }
 
-    Finding::default()
+    Roles::default()
         .with_nodes(role::WAITING, waiting)
         .with_nodes(role::HOLDING, holding)
         .with_nodes(role::IDLE, idle)
@@ -42,7 +42,7 @@ pub(super) fn give_up_hold(call: &Call<'_>) -> Finding {
 ///
 /// `repair forget` refuses a node that still has replicas. A replica normally switches to the successor of that node as soon as it reaches
 /// its peers. While slots are unassigned there may be no successor, so the best replica is made a primary.
-pub(super) fn replace(call: &Call<'_>) -> Finding {
+pub(super) fn replace(call: &Call<'_>) -> Roles {
     let view = call.view;
     let gone = call.nodes(0);
     let mut primaries = Vec::new();

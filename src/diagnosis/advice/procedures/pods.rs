@@ -7,7 +7,7 @@ use itertools::Itertools;
 
 use super::Call;
 use rce_cluster::model::cluster_view::{ClusterView, Member, find_successor_in_pod};
-use rce_cluster::model::finding::{Finding, role};
+use rce_cluster::model::finding::{Roles, role};
 use rce_cluster::model::shell_quote::quote_for_shell;
 use rce_cluster::model::sorting::Ordered;
 use rce_cluster::shard::Presence;
@@ -16,7 +16,7 @@ use rce_cluster::shard::Presence;
 type StatefulSet<'a> = (&'a str, &'a str);
 
 /// Assigns the roles for pods that are missing. The argument has the nodes that the next step brings back.
-pub(super) fn find_missing_pods(call: &Call<'_>) -> Finding {
+pub(super) fn find_missing_pods(call: &Call<'_>) -> Roles {
     let view = call.view;
     let mut nodes = call.nodes(0);
     nodes.retain(|node| !call.progress.returned.contains(&node.id));
@@ -46,7 +46,7 @@ pub(super) fn find_missing_pods(call: &Call<'_>) -> Finding {
         let namespace = quote_for_shell(namespace);
         format!("{name} --namespace {namespace} --current-replicas {start} --replicas {end}")
     });
-    Finding::default()
+    Roles::default()
         .with_nodes(
             role::RENEWED,
             nodes.into_iter().filter(|node| find_successor_in_pod(view, node).is_some()),
@@ -107,7 +107,7 @@ pub(super) fn can_replace(call: &Call<'_>, node: &Member) -> bool {
 
 /// Assigns the roles for attaching the new server in a pod to a primary. If the shard of a node is not known, its pod goes to the
 /// primary with the fewest replicas.
-pub(super) fn attach(call: &Call<'_>) -> Finding {
+pub(super) fn attach(call: &Call<'_>) -> Roles {
     let view = call.view;
     let mut primaries = Vec::<&Member>::new();
     let mut pods = Vec::new();

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::Call;
 use rce_cluster::model::cluster_view::{ClusterView, Member};
-use rce_cluster::model::finding::{Finding, role};
+use rce_cluster::model::finding::{Roles, role};
 use rce_cluster::model::hosts::find_host;
 use rce_cluster::shard::Presence::{Connected, CutOff};
 use rce_cluster::shard::{
@@ -19,7 +19,7 @@ const WITHOUT_ELECTION: Request = Request { skips_election: true, ..Request::PLA
 
 /// Assigns the roles for promoting `replicas`: `CHOSEN` for the replicas, `REPLACED` for their primaries, and `OPTIONS` for the flags of
 /// `repair promote`. `stated` has the flags that the step always sets.
-fn name_promotions(call: &Call<'_>, replicas: &[&Member], stated: Request) -> Finding {
+fn name_promotions(call: &Call<'_>, replicas: &[&Member], stated: Request) -> Roles {
     let view = call.view;
     let mut primaries = Vec::new();
     let mut options = Vec::new();
@@ -52,7 +52,7 @@ fn name_promotions(call: &Call<'_>, replicas: &[&Member], stated: Request) -> Fi
     if primaries.len() < replicas.len() {
         primaries.clear();
     }
-    Finding::default()
+    Roles::default()
         .with_nodes(role::CHOSEN, replicas.iter().copied())
         .with_nodes("REPLACED", primaries)
         .with_words("OPTIONS", options)
@@ -73,7 +73,7 @@ fn can_elect(view: &ClusterView, replica: &Member) -> bool {
 }
 
 /// Assigns the roles for promoting replicas. The second argument is the primary to replace, if the replica follows another node.
-pub(super) fn promote(call: &Call<'_>) -> Finding {
+pub(super) fn promote(call: &Call<'_>) -> Roles {
     let replicas = call.nodes(0);
     name_promotions(call, &replicas, Request::PLAIN)
         .with_nodes("BLOCKED", replicas.iter().copied().filter(|replica| !can_elect(call.view, replica)))
@@ -81,17 +81,17 @@ pub(super) fn promote(call: &Call<'_>) -> Finding {
 }
 
 /// Assigns the roles for promoting `replicas` in place of their stopped primaries, without an election if too few primaries can vote.
-pub(super) fn name_replacements(call: &Call<'_>, replicas: &[&Member]) -> Finding {
+pub(super) fn name_replacements(call: &Call<'_>, replicas: &[&Member]) -> Roles {
     let has_votes = replicas.iter().all(|replica| can_elect(call.view, replica));
     name_promotions(call, replicas, if has_votes { Request::PLAIN } else { WITHOUT_ELECTION })
 }
 
-pub(super) fn take_over(call: &Call<'_>) -> Finding {
+pub(super) fn take_over(call: &Call<'_>) -> Roles {
     name_promotions(call, &call.nodes(0), WITHOUT_ELECTION)
         .with_nodes(role::CUTOFF, call.nodes_that_are(&[CutOff]))
 }
 
-pub(super) fn hand_over(call: &Call<'_>) -> Finding {
+pub(super) fn hand_over(call: &Call<'_>) -> Roles {
     let blocked = call.nodes(0).into_iter().filter(|replica| !can_elect(call.view, replica));
     call.name_nodes(role::REPLICA).with_nodes("BLOCKED", blocked)
 }
@@ -101,7 +101,7 @@ fn find_best_replica<'a>(primary: &Member, view: &'a ClusterView) -> Option<&'a 
     rank_replicas(view, failover_candidates(view, primary)).first().copied()
 }
 
-pub(super) fn resume_primary(call: &Call<'_>) -> Finding {
+pub(super) fn resume_primary(call: &Call<'_>) -> Roles {
     let view = call.view;
     let mut replicas = Vec::new();
     let mut waiting = Vec::new();
@@ -136,7 +136,7 @@ pub(super) fn resume_primary(call: &Call<'_>) -> Finding {
 
 /// Assigns the roles for taking keys back from a replica. The arguments are the replica that may have the keys, and the server
 /// outside the cluster that it would copy.
-pub(super) fn take_keys_back(call: &Call<'_>) -> Finding {
+pub(super) fn take_keys_back(call: &Call<'_>) -> Roles {
     let view = call.view;
     let (ready, away): (Vec<_>, Vec<_>) =
         call.nodes(0).into_iter().partition(|it| view.find_presence(it) == Connected && !it.is_primary());
@@ -145,7 +145,7 @@ pub(super) fn take_keys_back(call: &Call<'_>) -> Finding {
     let needs_hold = !away.is_empty() || ready.iter().any(|replica| !can_elect(view, replica));
     let holding = if needs_hold { call.servers(1).to_vec() } else { Vec::new() };
 
-    Finding::default()
+    Roles::default()
         .with_nodes(role::CHOSEN, ready)
         .with_nodes("REPLACED", away.iter().filter_map(|replica| view.primary_of(replica)))
         .with_nodes("AWAY", away)
@@ -154,7 +154,7 @@ pub(super) fn take_keys_back(call: &Call<'_>) -> Finding {
 
 /// Assigns the roles for giving up a shard. A primary that an earlier step has started keeps its slots if that has worked, so its
 /// replicas are left alone.
-pub(super) fn give_up_shard(call: &Call<'_>) -> Finding {
+pub(super) fn give_up_shard(call: &Call<'_>) -> Roles {
     let view = call.view;
     let live =
         view.members.iter().filter(|it| it.is_up() && it.is_primary() && view.find_presence(it) == Connected);

@@ -6,14 +6,14 @@ use itertools::Itertools;
 
 use super::{Call, OUTSIDER, SWAPPED, pods, promotions};
 use rce_cluster::model::cluster_view::Member;
-use rce_cluster::model::finding::{Finding, role};
+use rce_cluster::model::finding::{Roles, role};
 use rce_cluster::model::sorting::Ordered;
 use rce_cluster::shard::Presence::{Connected, CutOff, Silent, Stopped};
 use rce_cluster::shard::{find_possible_owner, find_root};
 
 /// Assigns the roles for repairing a disk. The first argument has the nodes that the next step starts, reconnects or otherwise changes. The
 /// second has the servers outside the cluster that need the repair.
-pub(super) fn repair_disk(call: &Call<'_>) -> Finding {
+pub(super) fn repair_disk(call: &Call<'_>) -> Roles {
     let view = call.view;
     let changed = call.nodes(0);
     let is_repaired = |node: &Member| call.progress.repaired.contains(&node.id);
@@ -39,7 +39,7 @@ pub(super) fn repair_disk(call: &Call<'_>) -> Finding {
     let mut outsiders = call.servers(1).to_vec();
     outsiders.retain(|server| !call.progress.repaired_outsiders.contains(server));
 
-    Finding::default()
+    Roles::default()
         .with_servers(OUTSIDER, outsiders)
         .with_nodes(role::REPLICA, replicas)
         .with_nodes(role::PRIMARY, primaries)
@@ -62,24 +62,24 @@ fn must_save(call: &Call<'_>, node: &Member) -> bool {
 
 /// Whether a primary with a failed save serves its slots, and the steps leave it so. It refuses writes, so its replicas get none.
 fn stays_in_place(call: &Call<'_>, primary: &Member) -> bool {
-    let is_swapped = call.caller.nodes_with_role(SWAPPED).contains(&primary.id);
+    let is_swapped = call.caller.nodes(SWAPPED).contains(&primary.id);
     let is_serving = primary.owns_slots() && call.view.find_presence(primary) == Connected;
     is_serving && primary.has_failed_to_save() && !is_swapped && !call.has_role(primary, role::UNSAVED)
 }
 
-pub(super) fn start_primary(call: &Call<'_>) -> Finding {
+pub(super) fn start_primary(call: &Call<'_>) -> Roles {
     let replicas = call.nodes(0).into_iter().flat_map(|primary| call.view.followers(primary.id));
     call.name_nodes("STOPPED")
         .with_nodes(role::WAITING, replicas.filter(|it| call.has_role(it, role::STARTED_LATER)))
 }
 
-pub(super) fn bring_back(call: &Call<'_>) -> Finding {
+pub(super) fn bring_back(call: &Call<'_>) -> Roles {
     let mut stopped = call.nodes_that_are(&[Stopped]);
     let silent = call.nodes_that_are(&[Silent]);
     let mut cut_off = call.nodes_that_are(&[CutOff]);
     stopped.retain(|node| node.has_its_address());
     cut_off.retain(|node| !call.progress.returned.contains(&node.id));
-    Finding::default()
+    Roles::default()
         .with_nodes("STOPPED", stopped)
         .with_nodes(role::SILENT, silent)
         .with_nodes(role::CUTOFF, cut_off)
@@ -87,7 +87,7 @@ pub(super) fn bring_back(call: &Call<'_>) -> Finding {
 
 /// Assigns the roles for nodes that rejoin the cluster. If a node may have keys that no other node has, its primary holds back full syncs
 /// until these keys are saved.
-pub(super) fn rejoin(call: &Call<'_>) -> Finding {
+pub(super) fn rejoin(call: &Call<'_>) -> Roles {
     let (renewed, mut joining): (Vec<_>, Vec<_>) =
         call.nodes(0).into_iter().partition(|node| pods::can_replace(call, node));
     joining.retain(|node| node.has_its_address());
@@ -100,7 +100,7 @@ pub(super) fn rejoin(call: &Call<'_>) -> Finding {
     });
 
     let (rescued, holding) = pair_with_primaries(call, unsaved);
-    Finding::default()
+    Roles::default()
         .with_nodes(role::RESCUED, rescued)
         .with_nodes(role::HOLDING, holding)
         .with_nodes(role::JOINING, joining)
@@ -127,13 +127,11 @@ fn needs_hold(call: &Call<'_>, node: &Member) -> bool {
 
 /// Assigns the roles for the rejoin of several nodes. The four arguments are the nodes without slots of their own, the silent
 /// owners, the losers of split brains, and the checks whose steps come in between.
-pub(super) fn rejoin_several(call: &Call<'_>) -> Finding {
+pub(super) fn rejoin_several(call: &Call<'_>) -> Roles {
     let view = call.view;
     let single = rejoin(call);
     let owners = call.nodes(1);
-    let list = |roles: &Finding, role| {
-        roles.nodes_with_role(role).iter().filter_map(|id| view.member(*id)).collect_vec()
-    };
+    let list = |roles: &Roles, role| roles.nodes(role).iter().filter_map(|id| view.member(*id)).collect_vec();
     let (losers, winners) = pair_with_primaries(call, call.nodes(2));
     let pairs = losers
         .into_iter()
@@ -153,7 +151,7 @@ pub(super) fn rejoin_several(call: &Call<'_>) -> Finding {
     }
 
     let roles = promotions::resume_primary(&Call { arguments: &call.arguments[1..2], ..*call });
-    let silent_role = match (&owners[..], roles.nodes_with_role(role::CHOSEN)) {
+    let silent_role = match (&owners[..], roles.nodes(role::CHOSEN)) {
         ([], _) => role::SILENT,
         (_, []) => "UNRESPONSIVE",
         _ => "REPLACEABLE",
@@ -181,7 +179,7 @@ pub(super) fn rejoin_several(call: &Call<'_>) -> Finding {
 
 /// Assigns the roles for keeping the last copy of some keys. The arguments are the nodes that may have the keys, best first, and
 /// the primary that lacks them.
-pub(super) fn keep_last_copy(call: &Call<'_>) -> Finding {
+pub(super) fn keep_last_copy(call: &Call<'_>) -> Roles {
     let emptied = call.nodes(1);
     let cut_off = emptied.iter().copied().filter(|node| call.view.find_presence(node) == CutOff);
 

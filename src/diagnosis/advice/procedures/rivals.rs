@@ -3,12 +3,12 @@
 use super::{Call, promotions};
 use crate::advice::placeholders::{MAX_NAMED_NODES, find_nodes, find_values, to_code};
 use rce_cluster::model::cluster_view::{ClusterView, Member};
-use rce_cluster::model::finding::{Finding, role};
+use rce_cluster::model::finding::{Finding, Roles, role};
 use rce_cluster::shard::{find_root, list_replicas};
 
 /// Assigns the roles for the choice between two copies. The argument has the stopped primaries. A primary needs a choice only if
 /// one of its replicas has the role `RIVAL`.
-pub(super) fn choose_copy(call: &Call<'_>) -> Finding {
+pub(super) fn choose_copy(call: &Call<'_>) -> Roles {
     let view = call.view;
     let primaries = call.nodes(0);
 
@@ -17,7 +17,7 @@ pub(super) fn choose_copy(call: &Call<'_>) -> Finding {
     let mut preferred = Vec::new();
     let mut starting = Vec::new();
     let mut with_files = Vec::new();
-    for rival in find_nodes(role::RIVAL, call.finding, view) {
+    for rival in find_nodes(role::RIVAL, &call.finding.roles, view) {
         let Some(primary) = find_root(view, rival) else { continue };
         if primaries.iter().all(|it| it.id != primary.id) {
             continue;
@@ -51,12 +51,13 @@ pub(in crate::advice) fn describe_ages(
     finding: &Finding,
     view: &ClusterView,
 ) -> Option<String> {
-    let file_ages = find_values(role::FILE_AGES, finding, view);
-    let rival_ages = find_values(role::RIVAL_AGES, finding, view);
+    let file_ages = find_values(role::FILE_AGES, &finding.roles, view);
+    let rival_ages = find_values(role::RIVAL_AGES, &finding.roles, view);
     let ages = file_ages.into_iter().zip(rival_ages);
 
     let mut pairs = Vec::new();
-    for (rival, (file_age, rival_age)) in find_nodes(role::RIVAL, finding, view).into_iter().zip(ages) {
+    for (rival, (file_age, rival_age)) in find_nodes(role::RIVAL, &finding.roles, view).into_iter().zip(ages)
+    {
         if nodes.iter().any(|node| node.id == rival.id)
             && let Some(primary) = find_root(view, rival)
         {

@@ -4,12 +4,12 @@ use itertools::Itertools;
 
 use super::Call;
 use rce_cluster::model::cluster_view::Member;
-use rce_cluster::model::finding::{Finding, role};
+use rce_cluster::model::finding::{Roles, role};
 use rce_cluster::model::sorting::Ordered;
 
 /// Assigns the roles for changing a setting. The three arguments are the setting, the values, and the nodes. There is one value
 /// for all nodes, or one for each node.
-pub(super) fn change_setting(call: &Call<'_>) -> Finding {
+pub(super) fn change_setting(call: &Call<'_>) -> Roles {
     let all_values = call.words(1);
     let mut nodes = Vec::new();
     let mut values = Vec::new();
@@ -38,7 +38,7 @@ pub(super) fn change_setting(call: &Call<'_>) -> Finding {
         changed = nodes;
     }
 
-    Finding::default()
+    Roles::default()
         .with_words("SETTING", call.words(0))
         .with_words("VALUE", values)
         .with_nodes("CHANGED", changed)
@@ -47,10 +47,10 @@ pub(super) fn change_setting(call: &Call<'_>) -> Finding {
 }
 
 /// Assigns the roles for holding back full syncs. The argument has primaries, or servers that are in no cluster.
-pub(super) fn hold_back_syncs(call: &Call<'_>) -> Finding {
+pub(super) fn hold_back_syncs(call: &Call<'_>) -> Roles {
     match call.servers(0) {
-        [] => Finding::default().with_nodes(role::HOLDING, list_primaries(call)),
-        servers => Finding::default().with_servers(role::HOLDING, servers.to_vec()),
+        [] => Roles::default().with_nodes(role::HOLDING, list_primaries(call)),
+        servers => Roles::default().with_servers(role::HOLDING, servers.to_vec()),
     }
 }
 
@@ -63,7 +63,7 @@ fn list_primaries<'a>(call: &Call<'a>) -> Vec<&'a Member> {
 
 /// Assigns the roles for allowing full syncs again. The first argument has the primaries with a hold. The second argument has the
 /// nodes whose keys the holds protect, one for each primary.
-pub(super) fn allow_syncs(call: &Call<'_>) -> Finding {
+pub(super) fn allow_syncs(call: &Call<'_>) -> Roles {
     let mut idle = list_primaries(call);
     let waiting = if idle.is_empty() { Vec::new() } else { call.nodes(1) };
     let primaries = call.nodes(0);
@@ -77,7 +77,7 @@ pub(super) fn allow_syncs(call: &Call<'_>) -> Finding {
         idle.clear();
     }
 
-    let roles = Finding::default().with_nodes(role::HOLDING, holding).with_nodes(role::RESCUED, rescued);
+    let roles = Roles::default().with_nodes(role::HOLDING, holding).with_nodes(role::RESCUED, rescued);
     match call.servers(0) {
         [] => roles.with_nodes(role::IDLE, idle),
         servers => roles.with_servers(role::IDLE, servers.to_vec()),

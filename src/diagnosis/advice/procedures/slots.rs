@@ -2,7 +2,7 @@
 
 use super::Call;
 use rce_cluster::model::cluster_view::Member;
-use rce_cluster::model::finding::{Finding, role};
+use rce_cluster::model::finding::{Roles, role};
 use rce_cluster::shard::{Presence, find_possible_owner, find_root, is_absent, list_replicas};
 use rce_operations::arguments::parse_slots;
 use rce_operations::routes::describe_unmovable_slot;
@@ -12,7 +12,7 @@ use rce_operations::routes::describe_unmovable_slot;
 ///
 /// A primary that may have owned the unassigned slots is not started while one of its replicas may still run. It can come back empty,
 /// and the replica would copy it.
-pub(super) fn wait_for_absent_nodes(call: &Call<'_>) -> Finding {
+pub(super) fn wait_for_absent_nodes(call: &Call<'_>) -> Roles {
     let view = call.view;
     let absent = call.nodes(0);
 
@@ -42,7 +42,7 @@ pub(super) fn wait_for_absent_nodes(call: &Call<'_>) -> Finding {
     let is_awaited = |node: &&Member| find_root(view, node).is_some_and(|root| is_listed(root, &postponed));
     let (keepers, joining): (Vec<_>, Vec<_>) = joining.into_iter().partition(is_awaited);
 
-    Finding::default()
+    Roles::default()
         .with_nodes(role::ABSENT, absent.iter().copied().filter(|node| !is_listed(node, &postponed)))
         .with_nodes(role::CUTOFF, cut_off)
         .with_nodes(role::SILENT, resumed)
@@ -56,19 +56,19 @@ fn is_listed(node: &Member, nodes: &[&Member]) -> bool {
     nodes.iter().any(|other| other.id == node.id)
 }
 
-pub(super) fn wait_before_rebalance(call: &Call<'_>) -> Finding {
+pub(super) fn wait_before_rebalance(call: &Call<'_>) -> Roles {
     let absent = call.view.members.iter().filter(|node| is_absent(call.view, node));
-    Finding::default().with_nodes(role::ABSENT, absent)
+    Roles::default().with_nodes(role::ABSENT, absent)
 }
 
 /// Assigns the roles for closing open slots. The arguments are the owner of the slots, and the primary that gets them.
-pub(super) fn close_slots(call: &Call<'_>) -> Finding {
+pub(super) fn close_slots(call: &Call<'_>) -> Roles {
     call.name_nodes(role::OWNER).with_nodes(role::TARGET, call.nodes(1))
 }
 
 /// Assigns the roles for moving orphaned keys. The arguments are the node that has orphaned keys, and the slots in which they can
 /// be.
-pub(super) fn move_orphans(call: &Call<'_>) -> Finding {
+pub(super) fn move_orphans(call: &Call<'_>) -> Roles {
     let view = call.view;
     let slots = call.words(1).first().and_then(|word| parse_slots(word).ok()).unwrap_or_default();
     let is_blocked = |node: &&Member| {

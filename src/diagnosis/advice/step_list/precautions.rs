@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use super::StepList;
-use crate::advice::placeholders::{ends_word, fill_in_text, find_nodes, find_servers};
+use crate::advice::placeholders::{ends_word, fill_in_text, find_nodes};
 use crate::advice::procedures::{
     ALLOW_SYNCS, FIND_MISSING_PODS, OUTSIDER, REPAIR_DISK, SAVE_A_COPY, SWAPPED, WAIT_BEFORE_REBALANCE,
 };
@@ -13,7 +13,7 @@ use crate::advice::templates::{Endangered, StepTemplate};
 use crate::checks::{DISPLACED, DISPLACING};
 use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_view::Member;
-use rce_cluster::model::finding::{Finding, Placeholder, role};
+use rce_cluster::model::finding::{Roles, role};
 use rce_cluster::shard::{Presence, find_root};
 
 /// The role of the nodes that a step on a host brings back or may start.
@@ -34,7 +34,7 @@ impl<'a> StepList<'a> {
     pub(super) fn add_precautions(
         &mut self,
         step: &StepTemplate<'_>,
-        roles: &Finding,
+        roles: &Roles,
         endangered: &[&'a Member],
     ) {
         for text in self.warnings.take_due(step, roles, &self.progress, self.view) {
@@ -51,7 +51,7 @@ impl<'a> StepList<'a> {
 
     /// Takes the nodes that must stay stopped out of a step that starts nodes, and adds a step that names them. Returns the remaining roles;
     /// `None` if the step has no such node.
-    pub(super) fn withhold_starts(&mut self, step: &StepTemplate<'_>, roles: &Finding) -> Option<Finding> {
+    pub(super) fn withhold_starts(&mut self, step: &StepTemplate<'_>, roles: &Roles) -> Option<Roles> {
         let withheld = self.finding.nodes_with_role(role::NOT_STARTED);
         if step.action != Some("start") || withheld.is_empty() {
             return None;
@@ -63,21 +63,15 @@ impl<'a> StepList<'a> {
         }
 
         let text =
-            fill_in_text(DO_NOT_START, &Finding::default().with_nodes(role::NOT_STARTED, nodes), self.view);
+            fill_in_text(DO_NOT_START, &Roles::default().with_nodes(role::NOT_STARTED, nodes), self.view);
         self.steps.push(MarkedStep::new(Step { text, commands: Vec::new() }, self.operation));
 
-        let mut remaining = roles.clone();
-        for (_, placeholder) in &mut remaining.placeholders {
-            if let Placeholder::Nodes(ids) = placeholder {
-                ids.retain(|id| !withheld.contains(id));
-            }
-        }
-        Some(remaining)
+        Some(roles.clone().without_nodes(withheld))
     }
 
     /// Lists the nodes whose keys a step can delete. These include the running replicas of each node that it brings back, unless one of them
     /// has replaced that node. They also include a primary that such a node displaces.
-    pub(super) fn find_endangered(&self, template: &StepTemplate<'_>, roles: &Finding) -> Vec<&'a Member> {
+    pub(super) fn find_endangered(&self, template: &StepTemplate<'_>, roles: &Roles) -> Vec<&'a Member> {
         let mut nodes = self.find_marked_nodes(template, roles);
         // With a working disk, a replica without a link gets its full sync. A save that needs the disk must wait for this step.
         if template.action == Some("repair_disk") && !self.is_saving {
@@ -100,7 +94,7 @@ impl<'a> StepList<'a> {
 
     /// Lists the nodes that the marks and commands of a step endanger. A step that reconnects nodes endangers the shard of the finding,
     /// because a reconnected node may get a full sync.
-    fn find_marked_nodes(&self, template: &StepTemplate<'_>, roles: &Finding) -> Vec<&'a Member> {
+    fn find_marked_nodes(&self, template: &StepTemplate<'_>, roles: &Roles) -> Vec<&'a Member> {
         let view = self.view;
         let shards = match template.endangers {
             Endangered::Nothing if !template.reconnects_nodes => return Vec::new(),
@@ -145,7 +139,7 @@ impl<'a> StepList<'a> {
             return;
         }
 
-        let roles = Finding::default().with_nodes(role::UNSAVED, nodes);
+        let roles = Roles::default().with_nodes(role::UNSAVED, nodes);
         self.call(SAVE_A_COPY, &[role::UNSAVED], &roles, MAY_HAVE_LAST_COPY);
     }
 
@@ -181,7 +175,7 @@ impl<'a> StepList<'a> {
 
     /// Repairs the failing disks before a step that needs them. If the topology changes or a node returns, each running server writes its
     /// `nodes.conf`, and exits if it cannot.
-    pub(super) fn repair_disks_first(&mut self, step: &StepTemplate<'_>, roles: &Finding) {
+    pub(super) fn repair_disks_first(&mut self, step: &StepTemplate<'_>, roles: &Roles) {
         let view = self.view;
         let effect = step.action.map(ActionEffect::from_name);
         let mut changed = step.writing.map(|role| find_nodes(role, roles, view)).unwrap_or_default();
@@ -199,7 +193,7 @@ impl<'a> StepList<'a> {
 
         let replicas = step.swapped.map(|role| find_nodes(role, roles, view)).unwrap_or_default();
         let primaries = replicas.iter().filter_map(|replica| view.primary_of(replica));
-        let roles = Finding::default()
+        let roles = Roles::default()
             .with_nodes(RETURNING, changed)
             .with_servers(OUTSIDER, outsiders)
             .with_nodes(SWAPPED, replicas.iter().copied().chain(primaries));
@@ -207,10 +201,9 @@ impl<'a> StepList<'a> {
     }
 
     /// Lists the servers outside the cluster that the commands of a step name, and whose last save has failed.
-    fn list_failing_outsiders(&self, step: &StepTemplate<'_>, roles: &Finding) -> Vec<Target> {
+    fn list_failing_outsiders(&self, step: &StepTemplate<'_>, roles: &Roles) -> Vec<Target> {
         let words = step.commands.iter().flat_map(|line| line.split(ends_word));
-        let named =
-            words.filter_map(|word| word.split_once('_')).flat_map(|(role, _)| find_servers(role, roles));
+        let named = words.filter_map(|word| word.split_once('_')).flat_map(|(role, _)| roles.servers(role));
         let named = Vec::from_iter(named);
 
         let failing = self.view.non_members.iter().filter(|node| node.has_failed_to_save);
@@ -218,21 +211,21 @@ impl<'a> StepList<'a> {
     }
 
     /// Ends the hold of a primary that gets a new replica, if that hold protects no node.
-    fn end_idle_holds_first(&mut self, step: &StepTemplate<'_>, roles: &Finding) {
+    fn end_idle_holds_first(&mut self, step: &StepTemplate<'_>, roles: &Roles) {
         let Some(role) = step.copied else { return };
         let idle = self.finding.nodes_with_role(role::IDLE);
         let mut primaries = find_nodes(role, roles, self.view);
         primaries
             .retain(|primary| idle.contains(&primary.id) && !self.progress.released.contains(&primary.id));
 
-        let roles = Finding::default().with_nodes(role::IDLE, primaries);
+        let roles = Roles::default().with_nodes(role::IDLE, primaries);
         self.call(ALLOW_SYNCS, &[role::IDLE], &roles, NEEDS_FULL_SYNC);
     }
 
-    fn find_missing_pods_first(&mut self, step: &StepTemplate<'_>, roles: &Finding) {
+    fn find_missing_pods_first(&mut self, step: &StepTemplate<'_>, roles: &Roles) {
         if self.view.has_pods() && step.action.map(ActionEffect::from_name) == Some(ActionEffect::BringsBack)
         {
-            let returning = Finding::default().with_nodes(RETURNING, self.find_acted_nodes(step, roles));
+            let returning = Roles::default().with_nodes(RETURNING, self.find_acted_nodes(step, roles));
             self.call(FIND_MISSING_PODS, &[RETURNING], &returning, "");
         }
     }

@@ -26,7 +26,6 @@ use losses::{
     find_serving_node, has_missed_loss_of_slots, has_seen_evidence, judge_replica, lists_lost_slots,
     may_have_missed_deletion, may_have_missed_slot_move,
 };
-use rce_cluster::model::finding::Placeholder;
 use rce_cluster::model::persistence::Persistence;
 use rce_cluster::shard::{
     KeyShortage, Presence, find_heir, find_key_shortage, find_possible_owner, find_winner,
@@ -71,11 +70,7 @@ fn has_no_keys_left(context: &Context<'_>, member: &Member) -> bool {
 pub(in crate::checks) fn with_unsaved_nodes(context: &Context<'_>, finding: Finding) -> Finding {
     let view = context.view;
     let mut nodes = finding.list_members(view).collect_vec();
-    for (_, placeholder) in &finding.placeholders {
-        if let Placeholder::Nodes(ids) = placeholder {
-            nodes.extend(ids.iter().filter_map(|id| view.member(*id)));
-        }
-    }
+    nodes.extend(finding.roles.all_nodes().filter_map(|id| view.member(*id)));
 
     nodes.extend(nodes.iter().flat_map(|node| list_losers(context, node)).collect_vec());
     nodes.extend(list_blocked_replicas(context));

@@ -23,9 +23,7 @@ pub(in crate::checks) fn with_absent_nodes(
 pub(in crate::checks) fn with_absent_nodes_of_its_shards(context: &Context<'_>, finding: Finding) -> Finding {
     let view = context.view;
     let mut nodes = finding.list_members(view).collect_vec();
-    for (role, _) in &finding.placeholders {
-        nodes.extend(finding.nodes_with_role(role).iter().filter_map(|id| view.member(*id)));
-    }
+    nodes.extend(finding.roles.all_nodes().filter_map(|id| view.member(*id)));
 
     with_absent_nodes(context, finding, &nodes)
 }

@@ -93,7 +93,7 @@ fn join_group<'a>(
     let findings = parts.iter().map(|(_, check, finding)| (*check, &**finding)).collect_vec();
     let (mut group, text) = summary::describe_group(context, away, &findings, impact);
     if !has_steps_for_all(findings[0].0, away) {
-        group.roles = roles::assign_roles(context, &nodes, &findings, apart.into_values()).placeholders;
+        group.roles = roles::assign_roles(context, &nodes, &findings, apart.into_values());
     }
     Finding::join(
         parts.into_iter().map(|(.., finding)| finding).collect(),

@@ -4,7 +4,7 @@
 use crate::checks::data_loss::{is_started_later, with_rivals, with_unsaved_nodes};
 use crate::checks::prelude::*;
 use crate::checks::{NODE_FAILED, SLOTS_UNCOVERED};
-use rce_cluster::model::finding::Placeholder;
+use rce_cluster::model::finding::Roles;
 use rce_cluster::shard::{Presence, Votes, find_winner, is_claimant};
 
 /// The roles that the template names, or that its procedures read.
@@ -31,9 +31,10 @@ const ROLES: [&str; 20] = [
     role::LOST_KEYS,
 ];
 
-struct Roles(BTreeMap<&'static str, Vec<NodeId>>);
+/// Collects the nodes of each role from the findings of a group.
+struct GroupRoles(BTreeMap<&'static str, Vec<NodeId>>);
 
-impl Roles {
+impl GroupRoles {
     fn add(&mut self, role: &'static str, ids: &[NodeId]) {
         let known = self.0.entry(role).or_default();
         // The findings of all uncovered shards name the same nodes for a change of a setting, so a repeated list is added only once.
@@ -141,12 +142,14 @@ impl Roles {
         }
     }
 
+    /// Returns a finding that has only these roles, for the functions that add further roles to a finding.
     fn to_finding(&self, view: &ClusterView) -> Finding {
-        let roles = self.0.iter().map(|(role, ids)| {
+        let mut finding = Finding::default();
+        for (role, ids) in &self.0 {
             let indices = BTreeSet::from_iter(ids.iter().filter_map(|id| view.index_of(*id)));
-            (*role, Placeholder::Nodes(indices.into_iter().map(|index| view.members[index].id).collect()))
-        });
-        Finding { placeholders: roles.collect(), ..Finding::default() }
+            finding = finding.with_nodes(role, indices.into_iter().map(|index| &view.members[index]));
+        }
+        finding
     }
 }
 
@@ -157,9 +160,9 @@ pub(super) fn assign_roles(
     nodes: &[&Member],
     findings: &[(&Check, &Finding)],
     apart: impl Iterator<Item = &'static str>,
-) -> Finding {
+) -> Roles {
     let view = context.view;
-    let mut roles = Roles(ROLES.into_iter().map(|role| (role, Vec::new())).collect());
+    let mut roles = GroupRoles(ROLES.into_iter().map(|role| (role, Vec::new())).collect());
     for (check, finding) in findings {
         if check.is(&SLOTS_UNCOVERED) {
             roles.add_uncovered_shard(view, finding);
@@ -187,9 +190,10 @@ pub(super) fn assign_roles(
     let finding = with_rivals(context, finding, &owners);
     let endangered = list_endangered(view, &finding);
     let checks = apart.map(str::to_owned).ordered().dedup().collect_vec();
-    let finding =
-        if checks.is_empty() { finding.with_nodes("APART", []) } else { finding.with_words("APART", checks) };
-    finding.with_nodes(role::ENDANGERED, endangered)
+    let roles = finding.roles;
+    let roles =
+        if checks.is_empty() { roles.with_nodes("APART", []) } else { roles.with_words("APART", checks) };
+    roles.with_nodes(role::ENDANGERED, endangered)
 }
 
 /// Lists the nodes whose keys must be saved first, because holding back full syncs does not protect them. All are saved before the first

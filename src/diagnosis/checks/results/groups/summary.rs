@@ -4,7 +4,7 @@ use super::nodes::{measure_spread, name_places};
 use crate::checks::impact::{DeadShards, are_clients_served, describe_dead_shards};
 use crate::checks::prelude::*;
 use crate::checks::{NODE_UNREACHABLE, SLOTS_UNCOVERED};
-use rce_cluster::model::finding::NodeGroup;
+use rce_cluster::model::finding::{NodeGroup, Roles};
 use rce_cluster::model::formats::{capitalize, format_percent};
 use rce_cluster::model::impact::Impact;
 use rce_cluster::shard::{Votes, find_winner};
@@ -77,7 +77,7 @@ pub(super) fn describe_group<'a>(
         (0, false) => format!("Loss of {name}"),
     };
     (
-        NodeGroup { nodes: away.ids.clone(), is_place, name, title, roles: Vec::new() },
+        NodeGroup { nodes: away.ids.clone(), is_place, name, title, roles: Roles::default() },
         GroupText { headline: headline + ".", details: sentences.join(". ") + "." },
     )
 }
