@@ -13,7 +13,7 @@
 //! A node whose policy allows eviction may be a cache, even if `shard::caches` does not show that. Its losses page nobody:
 //! `keys_flushed` reports them.
 
-use super::last_copies::{find_primary_with_loss, may_have_last_copy};
+use super::last_copies::evaluation::{find_primary_with_loss, may_have_last_copy};
 use crate::checks::framework::remembered::{last_key_loss, last_keys, lost_writes, setting_before_change};
 use crate::checks::node_states::seconds_since_last_reply;
 use crate::checks::prelude::*;

@@ -4,9 +4,9 @@
 //! an AOF starts. Without an AOF, a replica that may still run comes first, unless the primary was seen to save after that replica
 //! had lost its link. Where the polls do not show which copy is newer, the module `rivals` leaves the choice to a person.
 
+use super::at_failure::{has_no_keys_left, persistence_at_failure, was_empty_at_failure};
 use super::copy_ages::{has_only_its_files, is_file_newer, measure_least_age};
 use super::hidden_winners::would_displace_at_start;
-use super::{has_no_keys_left, persistence_at_failure, was_empty_at_failure};
 use crate::checks::failover::{group_candidates, has_missed_writes};
 use crate::checks::framework::remembered::{last_keys, replicated_writes};
 use crate::checks::node_states::seconds_since_last_reply;

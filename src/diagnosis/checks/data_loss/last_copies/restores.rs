@@ -1,10 +1,10 @@
 //! Decides for which saved nodes the steps offer no restore. Their copies have no write that the cluster lacks, so a restore could only
 //! bring deleted keys back.
 
+use super::at_failure::persistence_at_failure;
 use super::copy_ages::is_file_newer;
 use super::disks::has_failed_to_save;
 use super::losses::{has_missed_loss_of_slots, has_seen_evidence};
-use super::persistence_at_failure;
 use super::recovery::is_started_first;
 use crate::checks::framework::remembered::{absence, has_spare_copy};
 use crate::checks::node_states::seconds_since_last_reply;

@@ -3,12 +3,12 @@
 //! The *rival* of a primary without an AOF is a replica that may have writes which the RDB file of the primary lacks. The file may
 //! also have writes that the rival lacks, because a server saves when it is shut down, and no poll shows that.
 
+use super::at_failure::{has_no_keys_left, was_empty_at_failure};
 use super::copy_ages::{
     describe_file, describe_keys, has_only_its_files, is_file_newer, measure_least_age, seconds_since_save,
 };
 use super::hidden_winners::would_displace_at_start;
 use super::recovery::{Recovery, choose_recovery, find_persistence, list_outdated_replicas};
-use super::{has_no_keys_left, was_empty_at_failure};
 use crate::checks::framework::remembered::has_lacked_keys;
 use crate::checks::prelude::*;
 use rce_cluster::model::persistence::Persistence;

@@ -1,8 +1,8 @@
 //! The figures by which a person decides whether to restore the saved keys of a node.
 
+use super::at_failure::persistence_at_failure;
 use super::copy_ages::describe_file;
 use super::losses::{find_receiver, has_seen_evidence};
-use super::persistence_at_failure;
 use super::recovery::is_started_first;
 use crate::checks::framework::remembered::{absence, last_keys, measure_own_writes};
 use crate::checks::prelude::*;
