@@ -1,4 +1,7 @@
 //! Reads the keys of a server with SCAN and DUMP, so that the replies in flight fit into its free memory and its limits for clients.
+//!
+//! Each key is first listed and measured. Small keys are then read together, in batches of a limited size. A larger key is read alone, and
+//! only after the person has accepted any harm that this can do.
 
 mod round_trip;
 
@@ -85,17 +88,125 @@ impl KeyScanner {
         })
     }
 
+    /// Reads the next batch of keys, which may be empty. Returns `None` after the last database.
+    pub(crate) async fn read_batch(&mut self) -> Result<Option<Batch>> {
+        let is_database_finished = self.has_requested_all() && self.received.is_empty();
+        if is_database_finished {
+            self.databases.pop_front();
+            self.scan = Scan::default();
+        }
+        let Some(&database) = self.databases.front() else { return Ok(None) };
+        self.server.select(database).await?;
+
+        let batch_bytes = self.room.choose_batch_bytes();
+        let usual_patience = self.server.patience;
+        let large_key = self.listed.front().filter(|(_, bytes)| *bytes > batch_bytes).cloned();
+        match large_key {
+            Some(key) => self.read_large_key(&key).await?,
+            None => self.request_small_keys(batch_bytes).await?,
+        }
+        self.server.patience = usual_patience;
+
+        // No further round trip follows in this database, so the last values are read now.
+        if self.has_requested_all() {
+            self.receive_values().await??;
+        }
+        Ok(Some(Batch { database, keys: take(&mut self.received), libraries: Vec::new() }))
+    }
+
+    /// Requests the values of as many listed keys as fit into `batch_bytes`. If the remaining keys do not fill another batch, the same
+    /// round trip continues the scan.
+    async fn request_small_keys(&mut self, batch_bytes: u64) -> Result<()> {
+        let count = count_within(self.listed.iter().map(|(_, bytes)| *bytes), batch_bytes);
+        let remaining_bytes: u64 = self.listed.iter().skip(count).map(|(_, bytes)| bytes).sum();
+        let needs_more_keys = remaining_bytes < batch_bytes;
+        let timing = if self.can_read_ahead() { ValueTiming::Later } else { ValueTiming::Now };
+
+        // The scan is put back before an error is returned, so that the batch can be read again.
+        let mut scan = take(&mut self.scan);
+        let measured = self.make_round_trip(count, timing, needs_more_keys.then_some(&mut scan)).await;
+        self.scan = scan;
+
+        self.listed.extend(measured?);
+        Ok(())
+    }
+
+    /// Whether the values of all keys of the current database were requested.
+    fn has_requested_all(&self) -> bool {
+        self.listed.is_empty() && self.scan.has_ended()
+    }
+
+    /// Whether a batch may be requested before the previous one is read. The server then holds the replies of both, so it must have ample
+    /// memory. A server without `PEXPIRETIME` needs a call for its time between two batches.
+    fn can_read_ahead(&self) -> bool {
+        self.may_read_ahead
+            && self.room.choose_batch_bytes() == BATCH_BYTES
+            && Feature::ExpiryTimes.is_in(&self.info) == Some(true)
+    }
+
+    /// Reads `key`, the first listed key, alone. It first makes sure that this does no harm that the person has not accepted.
+    async fn read_large_key(&mut self, key: &MeasuredKey) -> Result<()> {
+        let (name, bytes) = key;
+        self.receive_values().await??;
+        self.require_room_for(key).await?;
+        expect_size(&mut self.server, *bytes);
+
+        let size = classify_key(&mut self.server, name, *bytes, &self.importing).await?;
+        if let Some(pause) = find_pause(&self.view, &self.server.target, &quote_key(name), size) {
+            self.confirm_pause(pause, size.estimate_seconds()).await?;
+            self.server.patience = LONG_REPLY_TIMEOUT;
+        }
+
+        self.make_round_trip(1, ValueTiming::Now, None).await?;
+        Ok(())
+    }
+
+    /// Asks the person whether a huge key may block the server for `seconds`. A yes also counts for all further keys that take no longer.
+    async fn confirm_pause(&mut self, pause: Harm, seconds: u64) -> Result<()> {
+        match pause {
+            Harm::Risk(text) => return self.terminal.accept_risk(text),
+            Harm::Caution(text) => self.terminal.print(&format!("Caution: {text}")),
+        }
+
+        if seconds > self.agreed_seconds {
+            let time = format_seconds(seconds as f64);
+            self.terminal.ask(&format!("Read it, and other keys that take up to {time}?")).await?;
+            self.agreed_seconds = seconds;
+        }
+        Ok(())
+    }
+
+    /// Refuses a key that does not fit into the memory that is free now, unless the person accepts that.
+    async fn require_room_for(&mut self, (name, bytes): &MeasuredKey) -> Result<()> {
+        self.update_room().await?;
+        if self.room.limit_key().is_some_and(|limit| *bytes > limit) {
+            self.accept_excess(&format!("The key {} has {}", quote_key(name), format_bytes(*bytes)))?;
+        }
+        Ok(())
+    }
+
+    /// Refuses to exceed the free memory, unless the person accepts that. That answer counts for all further keys.
+    fn accept_excess(&mut self, subject: &str) -> Result<()> {
+        self.terminal.accept_risk(self.room.describe_excess(subject, &self.server.target))?;
+        self.room.allows_excess = true;
+        Ok(())
+    }
+
+    async fn update_room(&mut self) -> Result<()> {
+        if self.room.has_maxmemory() {
+            self.room.update(&Info::parse(&self.server.call_for_text(&["INFO", "memory"]).await?));
+        }
+        Ok(())
+    }
+
     /// The function libraries of the server, as a batch without keys.
     pub(crate) async fn read_libraries(&mut self, info: &Info) -> Result<Batch> {
         if info.unsigned("number_of_libraries").unwrap_or(0) == 0 {
             return Ok(Batch::default());
         }
         let reply = self.server.call(&["FUNCTION", "LIST", "WITHCODE"]).await?;
-        let codes = reply
-            .array()
-            .unwrap_or_default()
-            .iter()
-            .map(|library| Some(library.get("library_code")?.bytes()?.to_vec()));
+        let listed = reply.array().unwrap_or_default();
+        let codes = listed.iter().map(|library| Some(library.get("library_code")?.bytes()?.to_vec()));
         let libraries =
             codes.collect::<Option<_>>().ok_or_else(|| self.server.reject_reply("FUNCTION LIST"))?;
         Ok(Batch { libraries, ..Batch::default() })
@@ -129,103 +240,7 @@ impl KeyScanner {
         Ok(keys)
     }
 
-    /// Reads the next batch of keys, which may be empty. Returns `None` after the last database.
-    pub(crate) async fn read_batch(&mut self) -> Result<Option<Batch>> {
-        if self.has_requested_all() && self.received.is_empty() {
-            self.databases.pop_front();
-            self.scan = Scan::default();
-        }
-        let Some(&database) = self.databases.front() else { return Ok(None) };
-        self.server.select(database).await?;
-
-        let batch_bytes = self.room.choose_batch_bytes();
-        let count = count_within(self.listed.iter().map(|(_, bytes)| *bytes), batch_bytes);
-        let usual_patience = self.server.patience;
-        let large_key = self.listed.front().filter(|(_, bytes)| *bytes > batch_bytes).cloned();
-        if let Some(key) = &large_key {
-            self.receive_values().await??;
-            self.prepare_large_key(key).await?;
-        }
-        let waiting_bytes: u64 = self.listed.iter().skip(count).map(|(_, bytes)| bytes).sum();
-        let needs_more_keys = large_key.is_none() && waiting_bytes < batch_bytes;
-        let timing =
-            if large_key.is_none() && self.can_read_ahead() { ValueTiming::Later } else { ValueTiming::Now };
-
-        let mut scan = take(&mut self.scan);
-        let measured = self.make_round_trip(count, timing, needs_more_keys.then_some(&mut scan)).await;
-        self.scan = scan;
-        self.listed.extend(measured?);
-        self.server.patience = usual_patience;
-
-        if self.has_requested_all() {
-            self.receive_values().await??;
-        }
-        Ok(Some(Batch { database, keys: take(&mut self.received), libraries: Vec::new() }))
-    }
-
-    /// Whether the values of all keys of the current database were requested.
-    fn has_requested_all(&self) -> bool {
-        self.listed.is_empty() && self.scan.has_ended()
-    }
-
-    /// Whether a batch may be requested before the previous one is read. The server then holds the replies of both, so it must have ample
-    /// memory. A server without `PEXPIRETIME` needs a call for its time between two batches.
-    fn can_read_ahead(&self) -> bool {
-        self.may_read_ahead
-            && self.room.choose_batch_bytes() == BATCH_BYTES
-            && Feature::ExpiryTimes.is_in(&self.info) == Some(true)
-    }
-
-    /// Makes sure that a key which needs a batch of its own does no harm that the person has not accepted.
-    async fn prepare_large_key(&mut self, key @ (name, bytes): &MeasuredKey) -> Result<()> {
-        self.require_room_for(key).await?;
-        expect_size(&mut self.server, *bytes);
-
-        let size = classify_key(&mut self.server, name, *bytes, &self.importing).await?;
-        if let Some(pause) = find_pause(&self.view, &self.server.target, &quote_key(name), size) {
-            self.confirm_pause(pause, size.estimate_seconds()).await?;
-            self.server.patience = LONG_REPLY_TIMEOUT;
-        }
-        Ok(())
-    }
-
-    /// Names a huge key, and asks. The answer also counts for further keys that block the server no longer.
-    async fn confirm_pause(&mut self, pause: Harm, seconds: u64) -> Result<()> {
-        match pause {
-            Harm::Risk(text) => return self.terminal.accept_risk(text),
-            Harm::Caution(text) => self.terminal.print(&format!("Caution: {text}")),
-        }
-
-        if seconds > self.agreed_seconds {
-            let time = format_seconds(seconds as f64);
-            self.terminal.ask(&format!("Read it, and other keys that take up to {time}?")).await?;
-            self.agreed_seconds = seconds;
-        }
-        Ok(())
-    }
-
-    async fn require_room_for(&mut self, (name, bytes): &MeasuredKey) -> Result<()> {
-        self.update_room().await?;
-        if self.room.limit_key().is_some_and(|limit| *bytes > limit) {
-            self.accept_excess(&format!("The key {} has {}", quote_key(name), format_bytes(*bytes)))?;
-        }
-        Ok(())
-    }
-
-    /// Refuses to exceed the free memory, unless the person accepts that. That answer counts for all further keys.
-    fn accept_excess(&mut self, subject: &str) -> Result<()> {
-        self.terminal.accept_risk(self.room.describe_excess(subject, &self.server.target))?;
-        self.room.allows_excess = true;
-        Ok(())
-    }
-
-    async fn update_room(&mut self) -> Result<()> {
-        if self.room.has_maxmemory() {
-            self.room.update(&Info::parse(&self.server.call_for_text(&["INFO", "memory"]).await?));
-        }
-        Ok(())
-    }
-
+    /// Scans a whole database without reading a value, and lists the keys with more than `limit` bytes.
     async fn list_keys_above(&mut self, database: u32, limit: u64) -> Result<Vec<MeasuredKey>> {
         self.server.select(database).await?;
         let mut progress = Progress::new(self.terminal);
