@@ -1,5 +1,8 @@
 //! Measures how busy each node is, with what, and how fast it replies. Reported by `shard_overloaded`, `node_saturated`,
 //! `node_slow` and `node_stalled`.
+//!
+//! For each node, a poll adds the waits for its replies, and then its counters. Together they show the stalls and their causes. The reply
+//! times then show whether the node is slow, and the slow log names the commands behind a stall or a high load.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -44,26 +47,6 @@ const MIN_SECONDS: f64 = 0.9;
 const USUAL_INTERVAL: f64 = 300.0;
 /// Time between two readings of the slow log of a node that stays saturated or slow.
 const SLOW_LOG_INTERVAL: Duration = Duration::from_secs(30);
-
-#[derive(Clone, Debug, Default)]
-struct ProcessLoad {
-    readings: Readings<BusyReading>,
-    command_readings: Readings<CommandReading>,
-    /// The measurement that becomes the usual time use after [`USUAL_INTERVAL`], and its time.
-    next_usual: Option<(Arc<TimeUse>, MonotonicTime)>,
-    replies: ReplyTimes,
-    waits: Waits,
-    link: LinkDelays,
-    loss: LossTracker,
-    delays: DelayTracker,
-    syncs: SyncTimes,
-    /// The last time use without a stall in it.
-    calm_use: Option<Arc<TimeUse>>,
-    slow_log: SlowLogTracker,
-    slow_log_due_at: MonotonicTime,
-    has_new_slow_log: bool,
-    load: NodeLoad,
-}
 
 /// Tracks the load of all nodes. Only the long stalls and the facts about the network paths are saved in the state file.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -110,27 +93,18 @@ impl LoadTracker {
             };
 
             process.follow_restart(snapshot);
-            let usual = Duration::from_secs_f64(process.load.usual_response.unwrap_or(0.0));
-            process.add_network(snapshot, usual, limits);
-            process.waits.add_query(view, snapshot, *clock, usual, member, limits);
+            process.add_waits(view, member, snapshot, *clock, limits);
             process.syncs.update(view, member, full_syncs);
 
             process.load.forget_old_stalls(view.polled_at, limits);
             for mut stall in process.add_counters(member, snapshot, limits) {
-                if stall.cause == StallCause::Unknown && process.syncs.contains_start(&stall) {
-                    stall.cause = StallCause::FullSync;
-                }
-                process.load.count_stall(&stall);
-                process.load.needs_slow_log |=
-                    stall.seconds >= limits.node_response_seconds || stall.command().is_some();
+                process.record_stall(&mut stall, limits);
                 self.stalls.add(stall, limits);
             }
 
-            let busy = process.load.busy.map(|busy| busy.share);
             if !is_blind {
                 let path = self.paths.entry(member.id).or_default();
-                process.load.slow_replies = process.replies.add_query(member, busy, path, &surroundings);
-                process.load.usual_response = process.replies.usual();
+                process.add_reply_time(member, path, &surroundings);
                 process.update_saturation(snapshot.queried_at, limits);
             }
 
@@ -141,21 +115,12 @@ impl LoadTracker {
             }
 
             process.load.delays = process.delays.add_query(snapshot, &process.load, limits);
-            loads.push(if member.info().is_some() {
-                process.load.clone()
-            } else {
-                NodeLoad {
-                    packet_loss: process.load.packet_loss,
-                    delays: process.load.delays,
-                    ..NodeLoad::default()
-                }
-            });
-            process.load.needs_slow_log = false;
-            process.load.new_stalls.clear();
+            loads.push(process.finish_poll(member));
         }
         loads
     }
 
+    /// Adds a slow log that was read between two polls. The next poll evaluates it.
     pub(crate) fn add_slow_log(&mut self, node: NodeId, log: SlowLog) {
         if !matches!(log, Err(ReadFailure::Failed | ReadFailure::NoRoom)) {
             self.is_slow_log_refused = log.is_err();
@@ -167,6 +132,30 @@ impl LoadTracker {
             process.has_new_slow_log = true;
         }
     }
+}
+
+/// What is remembered about the load of one node. Most of it begins again when the node restarts.
+#[derive(Clone, Debug, Default)]
+struct ProcessLoad {
+    readings: Readings<BusyReading>,
+    command_readings: Readings<CommandReading>,
+    /// The measurement that becomes the usual time use after [`USUAL_INTERVAL`], and its time.
+    next_usual: Option<(Arc<TimeUse>, MonotonicTime)>,
+    replies: ReplyTimes,
+    waits: Waits,
+    link: LinkDelays,
+    loss: LossTracker,
+    delays: DelayTracker,
+    syncs: SyncTimes,
+    /// The last time use without a stall in it.
+    calm_use: Option<Arc<TimeUse>>,
+    slow_log: SlowLogTracker,
+    /// When the slow log is read again if the node stays saturated or slow.
+    slow_log_due_at: MonotonicTime,
+    /// Whether a slow log has arrived since the last poll.
+    has_new_slow_log: bool,
+    /// The results so far, of which each poll returns a copy.
+    load: NodeLoad,
 }
 
 impl ProcessLoad {
@@ -188,30 +177,23 @@ impl ProcessLoad {
         }
     }
 
-    /// Adds what the network has lost and delayed since the last poll. A round trip takes the `usual` time.
-    fn add_network(&mut self, snapshot: &NodeSnapshot, usual: Duration, limits: &Limits) {
+    /// Adds how long the exporter has waited for the node since the last poll, and what the network has lost and delayed.
+    fn add_waits(
+        &mut self,
+        view: &ClusterView,
+        member: &Member,
+        snapshot: &NodeSnapshot,
+        clock: Option<ClockOffset>,
+        limits: &Limits,
+    ) {
+        let usual = Duration::from_secs_f64(self.load.usual_response.unwrap_or(0.0));
+
         self.load.packet_loss = self.loss.add_query(snapshot);
-        self.waits.is_path_lossy = self.loss.is_lossy();
         self.link.add_query(snapshot, usual, limits);
         self.load.link_delays = Arc::clone(&self.link.recent);
-    }
 
-    /// Turns the waits in which the server was blocked into stalls with an unknown cause. It is used where no counters can show the
-    /// cause.
-    fn take_unexplained_stalls(&mut self, member: &Member) -> Vec<Stall> {
-        let mut stalls = Vec::new();
-        for wait in self.waits.decided.drain(..).filter(|wait| wait.scope == Scope::Node) {
-            stalls.push(Stall {
-                node: member.id,
-                label: Arc::clone(&member.label),
-                cause: StallCause::Unknown,
-                seconds: wait.seconds(),
-                after: wait.start,
-                before: wait.end,
-                lacked_cpu: false,
-            });
-        }
-        stalls
+        self.waits.is_path_lossy = self.loss.is_lossy();
+        self.waits.add_query(view, snapshot, clock, usual, member, limits);
     }
 
     /// Adds the counters in a reply, and returns the stalls that they show.
@@ -220,11 +202,9 @@ impl ProcessLoad {
             return Vec::new();
         }
         let Some(reading) = BusyReading::from_snapshot(snapshot) else { return Vec::new() };
+        self.update_busy_share(snapshot, reading);
 
-        self.readings.add(snapshot, reading.at, reading, WINDOW);
-        let first = self.readings.since_first().filter(|(span, _)| span.seconds >= MIN_SECONDS);
-        self.load.busy = first.and_then(|(span, first)| reading.measure_busy_since(first, span));
-
+        // The cause of a stall shows only in the statistics of the commands, and only in two replies that can be compared.
         self.command_readings.follow(snapshot);
         if snapshot.command_counts.is_none() {
             return self.take_unexplained_stalls(member);
@@ -252,6 +232,31 @@ impl ProcessLoad {
         };
         let stalls = describe_stalls(member, &period, period.find_stalls(&waits));
         self.update_calm_use(&stalls, &now, &last, span);
+        stalls
+    }
+
+    /// Measures for which share of [`WINDOW`] the main thread was busy.
+    fn update_busy_share(&mut self, snapshot: &NodeSnapshot, reading: BusyReading) {
+        self.readings.add(snapshot, reading.at, reading, WINDOW);
+        let first = self.readings.since_first().filter(|(span, _)| span.seconds >= MIN_SECONDS);
+        self.load.busy = first.and_then(|(span, first)| reading.measure_busy_since(first, span));
+    }
+
+    /// Turns the waits in which the server was blocked into stalls with an unknown cause. It is used where no counters can show the
+    /// cause.
+    fn take_unexplained_stalls(&mut self, member: &Member) -> Vec<Stall> {
+        let mut stalls = Vec::new();
+        for wait in self.waits.decided.drain(..).filter(|wait| wait.scope == Scope::Node) {
+            stalls.push(Stall {
+                node: member.id,
+                label: Arc::clone(&member.label),
+                cause: StallCause::Unknown,
+                seconds: wait.seconds(),
+                after: wait.start,
+                before: wait.end,
+                lacked_cpu: false,
+            });
+        }
         stalls
     }
 
@@ -293,27 +298,72 @@ impl ProcessLoad {
         }
     }
 
+    /// Counts a stall, and requests the slow log if that may name its command. An unexplained stall that began during a full sync gets that
+    /// sync as its cause.
+    fn record_stall(&mut self, stall: &mut Stall, limits: &Limits) {
+        if stall.cause == StallCause::Unknown && self.syncs.contains_start(stall) {
+            stall.cause = StallCause::FullSync;
+        }
+        self.load.count_stall(stall);
+
+        let is_long = stall.seconds >= limits.node_response_seconds;
+        if is_long || stall.command().is_some() {
+            self.load.needs_slow_log = true;
+        }
+    }
+
+    /// Adds the time that the node's reply took, and decides whether its replies are slow.
+    fn add_reply_time(&mut self, member: &Member, path: &mut NodePath, surroundings: &Surroundings<'_>) {
+        let busy_share = self.load.busy.map(|busy| busy.share);
+        self.load.slow_replies = self.replies.add_query(member, busy_share, path, surroundings);
+        self.load.usual_response = self.replies.usual();
+    }
+
     /// Decides whether the node is saturated. Requests its slow log while it is saturated or slow, and otherwise updates its usual time
     /// use.
     fn update_saturation(&mut self, now: MonotonicTime, limits: &Limits) {
-        let load = &mut self.load;
-        let limit = find_busy_limit(load, limits);
-        load.is_saturated = is_saturated(load, limit);
+        let busy_limit = find_busy_limit(&self.load, limits);
+        self.load.is_saturated = is_saturated(&self.load, busy_limit);
 
-        if load.is_saturated || load.slow_replies.is_some() {
-            if self.slow_log_due_at <= now {
-                self.slow_log_due_at = now.plus(SLOW_LOG_INTERVAL);
-                load.needs_slow_log = true;
-            }
+        let is_saturated_or_slow = self.load.is_saturated || self.load.slow_replies.is_some();
+        if !is_saturated_or_slow {
+            self.update_usual_use(now, busy_limit);
+        } else if self.slow_log_due_at <= now {
+            self.slow_log_due_at = now.plus(SLOW_LOG_INTERVAL);
+            self.load.needs_slow_log = true;
+        }
+    }
+
+    /// Takes a calm time use once in each [`USUAL_INTERVAL`]. It becomes the usual one only when the next is taken, so that the usual time
+    /// use is from before a problem. Only the first one counts at once.
+    fn update_usual_use(&mut self, now: MonotonicTime, busy_limit: f64) {
+        let is_due = self.next_usual.as_ref().is_none_or(|(_, at)| now.seconds_since(*at) >= USUAL_INTERVAL);
+        if !is_due {
             return;
         }
 
-        let is_due = self.next_usual.as_ref().is_none_or(|(_, at)| now.seconds_since(*at) >= USUAL_INTERVAL);
-        let time_use = load.time_use.clone().filter(|time| time.total() < limit && self.replies.is_calm());
-        if is_due && let Some(time_use) = time_use {
-            let older = self.next_usual.replace((Arc::clone(&time_use), now));
-            load.usual_time_use = Some(older.map_or(time_use, |(older, _)| older));
+        let Some(time_use) = self.load.time_use.clone() else { return };
+        let is_calm = time_use.total() < busy_limit && self.replies.is_calm();
+        if !is_calm {
+            return;
         }
+
+        let older = self.next_usual.replace((Arc::clone(&time_use), now));
+        self.load.usual_time_use = Some(older.map_or(time_use, |(older, _)| older));
+    }
+
+    /// Returns the load in this poll, and forgets what is reported only once. Without a reply to INFO, only the lost packets and the delays
+    /// are known.
+    fn finish_poll(&mut self, member: &Member) -> NodeLoad {
+        let load = if member.info().is_some() {
+            self.load.clone()
+        } else {
+            NodeLoad { packet_loss: self.load.packet_loss, delays: self.load.delays, ..NodeLoad::default() }
+        };
+
+        self.load.needs_slow_log = false;
+        self.load.new_stalls.clear();
+        load
     }
 }
 
