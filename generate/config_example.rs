@@ -1,7 +1,7 @@
 //! Reads `config.example.yaml`: the keys, their defaults, and the comments that explain them.
 
+use rce_config::{EXAMPLE, PREFIX};
 use rce_diagnosis::checks::CHECKS;
-use rce_polling::config::{EXAMPLE, PREFIX};
 
 /// One key of the configuration.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -7,9 +7,9 @@ use itertools::Itertools;
 
 use counterparts::ALERTS;
 pub use counterparts::{METRICS, Metric, OTHER_METRICS};
+use rce_config::Poll;
 use rce_diagnosis::checks::find_check;
 use rce_output::generators::alert_name;
-use rce_polling::config::Poll;
 
 /// The file with the recording rules.
 pub const RULES_PATH: &str = "alerts/migration/redis-exporter.rules.yml";

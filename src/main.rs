@@ -9,11 +9,11 @@ use std::process::ExitCode;
 
 use clap::FromArgMatches;
 use clap::parser::ValueSource;
+use rce_config::{self as config, PREFIX};
 use rce_daemon::cli::{self, Cli, ConfigCommand, Subcommand};
 use rce_daemon::dispatch::{self, fail, print};
 use rce_daemon::run::exit_code::{FAILED, INVALID, UNKNOWN};
 use rce_daemon::run::{self, output};
-use rce_polling::config::{self, PREFIX};
 use secrecy::SecretString;
 
 /// The files of the repository that `export` writes, by their names there.

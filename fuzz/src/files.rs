@@ -4,7 +4,7 @@ use std::fs;
 use std::path::PathBuf;
 use std::sync::LazyLock;
 
-use rce_polling::config::{self, Config, ConfigErrors, Sources, web_config};
+use rce_config::{self as config, Config, ConfigErrors, Sources, web_config};
 use tempfile::TempDir;
 
 use super::Outcome;

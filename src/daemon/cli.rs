@@ -23,7 +23,7 @@ pub use maintenance::{OkToStop, Plan, PlanDrain, PlanRebalance, PlanRestart};
 pub use mistaken_commands::explain_mistaken_command;
 use mistaken_commands::parse_seed;
 use rce_cluster::model::address::{SEPARATE_PORT, is_port};
-use rce_polling::config::{Sources, split_seeds};
+use rce_config::{Sources, split_seeds};
 pub use usage_error::revise_usage_error;
 
 const PROGRAM: &str = "redis-cluster-exporter";
@@ -364,7 +364,7 @@ mod tests {
         let environment = BTreeMap::from([(name, "127.0.0.1:7".to_owned())]);
 
         let sources = Cli::try_parse_from(["x", "healthcheck"]).unwrap().sources(environment);
-        let web = rce_polling::config::load(&sources).unwrap().web;
+        let web = rce_config::load(&sources).unwrap().web;
 
         assert_eq!(web.listen, ["127.0.0.1:7".parse().unwrap()]);
     }

@@ -21,7 +21,7 @@ use crate::{log, run};
 use endings::answer;
 use mistaken_seeds::{find_mistaken_command, find_mistaken_file};
 use rce_cluster::model::log_message;
-use rce_polling::config::{self, Config, Sources};
+use rce_config::{self as config, Config, Sources};
 use reports::{check_recorded, print_exporter_report, report};
 
 pub use endings::{fail, print};

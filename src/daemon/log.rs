@@ -34,7 +34,7 @@ use tracing_subscriber::{Layer, Registry, reload};
 pub use queue::{LogQueue, QueueWriter};
 use rce_cluster::model::control_characters::escape_in_json;
 use rce_cluster::model::log_message;
-use rce_polling::config::{Log, LogFormat};
+use rce_config::{Log, LogFormat};
 use rce_polling::system_clock;
 
 /// The common beginning of the names of all our crates that write log messages.

@@ -41,7 +41,7 @@ use crate::log::LogControl;
 use crate::systemd::SystemdNotifier;
 use poll_loops::PollLoops;
 use rce_cluster::model::log_message;
-use rce_polling::config::{self, Config, ConfigErrors, Sources};
+use rce_config::{self as config, Config, ConfigErrors, Sources};
 use rce_polling::exporter_metrics::ExporterMetrics;
 use rce_polling::system_clock::now;
 use web_server::WebServer;

@@ -24,7 +24,7 @@ pub use file::{FileError, StateFile};
 pub(crate) use file_name::to_file_stem;
 use rce_analysis::history::History;
 use rce_cluster::model::log_message;
-use rce_polling::config::Cluster;
+use rce_config::Cluster;
 use rce_polling::exporter_metrics::ClusterCounters;
 pub(crate) use saver::Saver;
 use worker::{LoadedState, StorageJob};

@@ -15,7 +15,6 @@ use std::sync::Arc;
 use std::time::Duration;
 use std::{fs, io};
 
-use crate::bounded_read::{self, MIB};
 pub use anonymise::Anonymiser;
 use meta::{ClientError, CommandTimes, Meta, time_from_millis};
 use rce_cluster::commands::{CommandId, CommandReply, Need, QUERIED_SETTINGS, Replies, ReplyFormat};
@@ -24,6 +23,7 @@ use rce_cluster::model::slots::SLOT_COUNT;
 use rce_cluster::model::sorting::Order;
 use rce_cluster::model::text_encoding::convert_to_utf8;
 use rce_cluster::model::time::MonotonicTime;
+use rce_config::bounded_read::{self, MIB};
 
 /// Maximum size of a file. 64 MiB is `CLUSTER NODES` of about 400,000 nodes.
 const MAX_FILE_BYTES: u64 = 64 * MIB;

@@ -22,11 +22,11 @@ use hickory_resolver::{Hosts, TokioResolver, system_conf};
 use itertools::Itertools;
 use tokio::sync::Semaphore;
 
-use crate::bounded_read::{MIB, read_file};
 use rce_cluster::model::address::Address;
 use rce_cluster::model::errors::QueryError;
 use rce_cluster::model::sorting::Ordered;
 use rce_cluster::model::text_encoding::convert_to_utf8;
+use rce_config::bounded_read::{MIB, read_file};
 
 /// Maximum size of each of the two files. A larger one counts as empty, like one that cannot be read.
 const MAX_FILE_BYTES: u64 = 64 * MIB;

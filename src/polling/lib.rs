@@ -1,10 +1,8 @@
-//! Reads the configuration, and queries the nodes of a cluster again and again.
+//! Queries the nodes of a cluster again and again.
 
 #![warn(clippy::needless_for_each)]
 
-pub mod bounded_read;
 pub mod capture;
-pub mod config;
 pub mod dns;
 pub mod exporter_metrics;
 #[cfg(debug_assertions)]

@@ -48,7 +48,6 @@ use std::time::{Duration, Instant};
 use futures_util::future::BoxFuture;
 use tokio::time::{MissedTickBehavior, interval_at};
 
-use crate::config::{Cluster, Poll};
 use crate::dns::Resolver;
 use crate::exporter_metrics::ClusterCounters;
 use crate::query::{Connector, find_hidden_lack_of_files};
@@ -78,6 +77,7 @@ use rce_cluster::commands::{CommandId, Replies};
 use rce_cluster::model::address::Target;
 use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::cluster_view::tls_options::TlsOptions;
+use rce_config::{Cluster, Poll};
 use redirected_clients::ClientListReader;
 use seeds::Seeds;
 pub use settings::analysis_settings;

@@ -13,7 +13,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::config::{Cluster, Poll};
 use cluster_links::LastQuery;
 use command_stats::CommandStatsSchedule;
 pub(crate) use node_tables::TableChanges;
@@ -26,6 +25,7 @@ use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::reply::Reply;
 use rce_cluster::model::slots::SlotSet;
 use rce_cluster::model::time::MonotonicTime;
+use rce_config::{Cluster, Poll};
 use rce_diagnosis::checks::{CHECKS, ExtraQuery};
 
 /// Time until an optional command is sent again that the ACL denies. It is long because the server logs every refusal.

@@ -19,14 +19,14 @@ use rce_cluster::model::cluster_view::ClusterView;
 use rce_cluster::model::errors::QueryError;
 use rce_cluster::model::formats::join_first;
 use rce_cluster::model::server_version::Feature;
+use rce_config::{
+    self as config, Cluster, Config, Credentials, Poll, Secret, Sources, Web, describe_path, is_stream,
+};
 use rce_daemon::run::known_names::fetch_names;
 use rce_daemon::run::output::print_error;
 use rce_operations::arguments::Repair;
 use rce_operations::decision::Refusal;
 use rce_operations::nodes::{find_node, is_host_name, is_id, parse_target};
-use rce_polling::config::{
-    self, Cluster, Config, Credentials, Poll, Secret, Sources, Web, describe_path, is_stream,
-};
 use rce_polling::dns::Resolver;
 use rce_polling::poll::{NameUse, Poller, PollerContext};
 use rce_polling::query::Connector;

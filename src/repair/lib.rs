@@ -47,10 +47,10 @@ use tokio::signal::unix::{SignalKind, signal};
 
 use access::Access;
 use error::{RepairError, Result};
+use rce_config::Sources;
 use rce_daemon::run::exit_code::FAILED;
 use rce_operations::arguments::{Operation, Repair, Save};
 use rce_operations::managed::check_command;
-use rce_polling::config::Sources;
 use rejoin::arrival;
 use session::{Session, SharedRun};
 use terminal::Terminal;

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use rce_cluster::commands::Replies;
 use rce_cluster::model::address::Target;
-use rce_polling::config::{Cluster, Credentials, Secret};
+use rce_config::{Cluster, Credentials, Secret};
 use rce_polling::dns::Resolver;
 use rce_polling::query::{Connector, NodeClient};
 use rce_polling::schedule::QueryOptions;

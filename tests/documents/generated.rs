@@ -1,8 +1,8 @@
 //! The generated files are those that `make docs` would write, and what is generated from the configuration and the command line works.
 
 use common::tools::run;
+use rce_config::{self as config, PREFIX, Sources};
 use rce_generate::config_example::config_keys;
-use rce_polling::config::{self, PREFIX, Sources};
 
 #[test]
 fn generated_files_match_their_sources() {

@@ -11,8 +11,8 @@ use std::process::Command;
 use commands::command_problem;
 use common::real_servers::available;
 use rce_cluster::model::errors::QueryError;
+use rce_config::{self as config, PREFIX, Sources};
 use rce_generate::config_example::config_keys;
-use rce_polling::config::{self, PREFIX, Sources};
 use reader::{Document, absolute, all_documents, files_below};
 
 /// The document about another exporter, whose flags look like ours.

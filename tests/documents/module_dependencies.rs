@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use source_file::{SourceFile, read_sources};
 
 /// The crates that may do I/O, and the file that starts them. All other code is pure.
-const WITH_IO: [&str; 5] = ["polling", "daemon", "repair", "generate", "main"];
+const WITH_IO: [&str; 6] = ["config", "polling", "daemon", "repair", "generate", "main"];
 
 /// Names that pure crates must not use. Types that only hold a value, such as `Duration` and `IpAddr`, are allowed.
 const IMPURE: [&str; 14] = [

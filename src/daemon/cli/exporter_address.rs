@@ -2,7 +2,7 @@
 
 use url::Url;
 
-use rce_polling::config::DEFAULT_WEB_PORT;
+use rce_config::DEFAULT_WEB_PORT;
 
 const WANTED: &str = "wanted the address of an exporter, such as monitor1:19121 or https://monitor1:19121";
 

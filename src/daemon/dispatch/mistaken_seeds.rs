@@ -6,7 +6,7 @@ use std::time::Duration;
 use crate::cli;
 use rce_cluster::model::address::Address;
 use rce_cluster::model::shell_quote::quote_for_shell;
-use rce_polling::config::{Config, ConfigErrors};
+use rce_config::{Config, ConfigErrors};
 use rce_polling::dns::Resolver;
 
 /// Explains a word among the seeds that people take for a command, unless it is the name of a host. All other names are

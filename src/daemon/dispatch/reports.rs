@@ -9,8 +9,8 @@ use crate::run::exit_code::{self, INVALID, UNKNOWN};
 use crate::run::{self, output, pasted_files};
 use rce_analysis::paste::PasteResult;
 use rce_analysis::poll_result::{AnalysisSettings, PollResult};
+use rce_config::{self as config, Config, ConfigErrors, Sources};
 use rce_output::status::check_report::{self, TextOptions, Verdict};
-use rce_polling::config::{self, Config, ConfigErrors, Sources};
 use rce_polling::poll;
 
 /// Runs the checks on recorded or pasted replies. That needs no configuration; if there is one, the settings of its first cluster are

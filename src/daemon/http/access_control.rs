@@ -15,9 +15,9 @@ use super::basic_auth::{PasswordChecker, PasswordResult, credentials};
 use super::health::{HEALTHY, READY};
 use super::rate_limit::TokenBucket;
 use rce_cluster::model::log_message;
-use rce_polling::config::ConfigErrors;
-use rce_polling::config::tls_files::WatchedFiles;
-use rce_polling::config::web_config::{self, Reading, WebConfig};
+use rce_config::ConfigErrors;
+use rce_config::tls_files::WatchedFiles;
+use rce_config::web_config::{self, Reading, WebConfig};
 use rce_polling::exporter_metrics::LastReload;
 use rce_polling::system_clock::now;
 

@@ -15,7 +15,7 @@ use secrecy::{ExposeSecret, SecretString};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::task::spawn_blocking;
 
-use rce_polling::config::web_config::Users;
+use rce_config::web_config::Users;
 
 /// The most passwords of one client address that may wait for bcrypt. This limits how long one client can delay the others.
 const MAX_WAITING: usize = 4;
@@ -153,7 +153,7 @@ mod tests {
         let text = format!("basic_auth_users: {{alice: {}, bob: {}}}", hash("wonder"), hash("builder"));
 
         std::fs::write(&path, text).unwrap();
-        rce_polling::config::web_config::read(&path).outcome.unwrap().users
+        rce_config::web_config::read(&path).outcome.unwrap().users
     }
 
     async fn check(checker: &PasswordChecker, users: &Users, name: &str, password: &str) -> PasswordResult {

@@ -17,7 +17,7 @@ use tokio::time::{Instant, timeout};
 use super::unread_responses::{BodyMemory, UnreadResponse, choose_connections};
 use rce_cluster::model::log_message;
 use rce_cluster::model::sorting::Order;
-use rce_polling::config::Web;
+use rce_config::Web;
 
 /// At the connection limit, a client with at least this many connections loses its oldest ones, even if they have open requests. It loses
 /// one for each 16 that it has: with 48 connections, it loses 3.

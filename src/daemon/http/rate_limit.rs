@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-use rce_polling::config::web_config::Rate;
+use rce_config::web_config::Rate;
 
 /// Holds `burst` tokens, one for each request, and gets one back every `interval`.
 #[derive(Clone, Copy, Debug)]

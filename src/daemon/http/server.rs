@@ -28,7 +28,7 @@ use super::connections::{ConnectionLimits, ConnectionTable, Requests};
 use super::routes::{self, Addresses};
 use super::{AccessControl, AppState};
 use rce_cluster::model::log_message;
-use rce_polling::config::web_config::HTTP2;
+use rce_config::web_config::HTTP2;
 use rce_polling::query::{ByteStream, is_out_of_files};
 
 /// Maximum size of a request's header, in bytes.

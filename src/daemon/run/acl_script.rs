@@ -5,8 +5,8 @@
 use std::sync::Arc;
 
 use rce_cluster::commands::CONFIG_GET_WARNING;
+use rce_config::{Cluster, DEFAULT_USER};
 use rce_output::generators::{AclRules, PASSWORD_RULE};
-use rce_polling::config::{Cluster, DEFAULT_USER};
 use rce_polling::poll::format_cluster_call;
 
 /// The user that is created if the configuration names none.

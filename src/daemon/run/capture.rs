@@ -4,8 +4,8 @@ use std::path::Path;
 
 use super::check::create_pollers;
 use crate::storage::to_file_stem;
+use rce_config::Config;
 use rce_polling::capture::{self, Anonymiser, CaptureError};
-use rce_polling::config::Config;
 use rce_polling::poll::ConcurrencyLimit;
 
 /// Polls every configured cluster once and writes a directory per node into `out`; with several clusters, into a directory

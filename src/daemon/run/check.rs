@@ -20,11 +20,11 @@ use rce_analysis::poll_result::{
 use rce_cluster::model::finding::CheckState;
 use rce_cluster::model::migration::{MigrationMechanism, OpenMigration};
 use rce_cluster::model::time::MonotonicTime;
+use rce_config::{Cluster, Config, Web, web_config};
 use rce_diagnosis::checks::{CheckResult, MIGRATION_STALLED, ORPHANED_KEYS};
 use rce_operations::nodes::is_host_name;
 use rce_output::status::check_report::{BriefOptions, TextOptions};
 use rce_polling::capture::{self, CaptureError};
-use rce_polling::config::{Cluster, Config, Web, web_config};
 use rce_polling::poll::{ConcurrencyLimit, NameUse, Poller, PollerContext};
 
 /// Time limit for counting all keys of a cluster. If it is exceeded, the result of `orphaned_keys` is unknown.

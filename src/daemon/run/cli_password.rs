@@ -5,7 +5,7 @@
 use super::output::print_error;
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::errors::QueryError;
-use rce_polling::config::PREFIX;
+use rce_config::PREFIX;
 
 /// Returns the name of the variable that has a password.
 pub fn find_variable() -> Option<&'static str> {

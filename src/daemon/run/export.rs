@@ -17,10 +17,10 @@ use super::acl_script::write_acl_script;
 use crate::cli::{Export, Scrape};
 use directory::{ExportRecord, ExportedFile};
 use options::Options;
+use rce_config::{self as config, Config, Poll, Sources, Web};
 use rce_output::generators::{
     TEMPLATES_FILE, add_dashboard_links, configure_alertmanager, notification_templates,
 };
-use rce_polling::config::{self, Config, Poll, Sources, Web};
 use replacement::replace_part;
 use rule_intervals::adapt_alert_intervals;
 use scrape_jobs::{adapt_jobs, adapt_recording_intervals};

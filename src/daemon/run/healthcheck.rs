@@ -14,7 +14,7 @@ use tokio::time::timeout;
 use super::http_client::{RequestError, describe_too_large, exchange};
 use crate::cli::{Cli, Subcommand};
 use rce_cluster::model::operator::EXPORTER;
-use rce_polling::config::{Sources, Web};
+use rce_config::{Sources, Web};
 
 /// Time limit for connecting, request and response together.
 const TIMEOUT: Duration = Duration::from_secs(3);

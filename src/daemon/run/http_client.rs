@@ -21,7 +21,7 @@ use tokio::net::TcpStream;
 use tokio::time::timeout;
 use url::Url;
 
-use rce_polling::config::Tls;
+use rce_config::Tls;
 use rce_polling::query::TlsClient;
 
 /// Time limit for connecting, request and response together.

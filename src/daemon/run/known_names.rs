@@ -9,7 +9,7 @@ use super::healthcheck::connect_address;
 use super::http_client::{self, encode};
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::HostName;
-use rce_polling::config::Web;
+use rce_config::Web;
 
 /// The parts of `/api/v1/clusters/NAME` that lead to the names.
 #[derive(Default, Deserialize)]

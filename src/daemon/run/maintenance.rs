@@ -20,11 +20,11 @@ use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{Member, explain_missing_cluster};
 use rce_cluster::model::formats::join_first;
+use rce_config::Config;
 use rce_diagnosis::advice::Reader;
 use rce_operations::node_selection::{NodeNames, select_nodes};
 use rce_operations::nodes::is_host_name;
 use rce_output::status::{restart_plan as restart_report, stop_answer};
-use rce_polling::config::Config;
 
 /// What a command prints, and its verdict.
 pub struct Output {

@@ -12,7 +12,7 @@ use rce_analysis::poll_result::AnalysisSettings;
 use rce_cluster::model::control_characters::replace_control_characters;
 use rce_cluster::model::sorting::Order;
 use rce_cluster::model::text_encoding::convert_to_utf8;
-use rce_polling::bounded_read::{read_file, read_stream};
+use rce_config::bounded_read::{read_file, read_stream};
 
 /// How many levels of folders are searched: enough for `node-1/var/lib/redis/6379/nodes.conf`.
 const MAX_DEPTH: usize = 6;

@@ -13,7 +13,7 @@ use rce_analysis::history::History;
 use rce_analysis::poll_result::PollResult;
 use rce_analysis::unreachable_together::UnreachableClusters;
 use rce_cluster::model::log_message;
-use rce_polling::config::{Cluster, Config, Poll};
+use rce_config::{Cluster, Config, Poll};
 use rce_polling::exporter_metrics::ExporterMetrics;
 use rce_polling::poll::{ConcurrencyLimit, OtherClusters, PollerContext, time_to_first_count};
 

@@ -5,9 +5,9 @@ use std::io::{self, IsTerminal};
 use super::acl_script::write_acl_script;
 use super::output::print_error;
 use crate::cli::Export;
+use rce_config::{self as config, Config, ConfigErrors, Sources};
 use rce_output::generators::insert_configured_values;
 use rce_output::status::render_plain_text;
-use rce_polling::config::{self, Config, ConfigErrors, Sources};
 use rce_polling::poll::analysis_settings;
 
 /// Converts Markdown to plain text if standard output is a terminal. Otherwise it returns the Markdown unchanged.

@@ -16,7 +16,7 @@ use rce_analysis::history::History;
 use rce_analysis::poll_result::PollResult;
 use rce_analysis::unreachable_together::UnreachableClusters;
 use rce_cluster::model::log_message;
-use rce_polling::config::{Cluster, Poll};
+use rce_config::{Cluster, Poll};
 use rce_polling::panics::{choose_restart_pause, panic_message};
 use rce_polling::poll::{Poller, PollerContext};
 

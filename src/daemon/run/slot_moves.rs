@@ -16,10 +16,10 @@ use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, explain_missing_cluster};
 use rce_cluster::model::formats::format_seconds;
+use rce_config::{Cluster, Config};
 use rce_diagnosis::checks::Context;
 use rce_operations::node_selection::{NodeNames, select_nodes};
 use rce_output::status::move_plan;
-use rce_polling::config::{Cluster, Config};
 use rce_polling::poll::{ConcurrencyLimit, Poller};
 use rce_trackers::previous_poll::PreviousPoll;
 

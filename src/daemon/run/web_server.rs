@@ -11,7 +11,7 @@ use tokio::task::JoinSet;
 use super::wait_until_set;
 use crate::http::{self, AppState, ListenError, NeedRestart};
 use rce_cluster::model::log_message;
-use rce_polling::config::Web;
+use rce_config::Web;
 
 /// A listening socket and its configured address, which may have port 0.
 type BoundListener = (SocketAddr, Arc<TcpListener>);

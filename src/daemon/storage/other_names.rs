@@ -10,7 +10,7 @@ use super::file_name::to_file_stem;
 use rce_analysis::history::StateIdentity;
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::is_same_cluster;
-use rce_polling::config::Cluster;
+use rce_config::Cluster;
 
 /// The state files that a directory had when clusters were last added.
 #[derive(Default)]

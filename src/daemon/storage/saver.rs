@@ -8,7 +8,7 @@ use super::status::SaveStatus;
 use super::worker::StorageJob;
 use rce_analysis::history::History;
 use rce_analysis::poll_result::PollResult;
-use rce_polling::config::Cluster;
+use rce_config::Cluster;
 use rce_polling::exporter_metrics::ClusterCounters;
 
 /// Hands the states of one cluster to the thread that saves them. Dropping it releases the lock of the cluster.

@@ -15,7 +15,7 @@ use rce_analysis::history::{History, SavedState};
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::log_message;
 use rce_cluster::model::time::WallTime;
-use rce_polling::config::Cluster;
+use rce_config::Cluster;
 use rce_polling::system_clock::now;
 
 /// What the thread is to do. The queue stays short, because a poll loop hands over no state while its last one waits.

@@ -20,7 +20,6 @@ use tokio::sync::oneshot::error::TryRecvError;
 use super::concurrency_limit::ConcurrencyLimit;
 use super::nodes::PolledNodes;
 use super::probe_runner::ProbeRunner;
-use crate::config::Poll;
 use crate::query::{Connector, Probe, ProbeResult, find_hidden_lack_of_files};
 use rce_cluster::commands::CommandId;
 use rce_cluster::model::address::Target;
@@ -30,6 +29,7 @@ use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::node_snapshot::new_connections::ConnectionProbe;
 use rce_cluster::model::replying_node::Node;
 use rce_cluster::model::time::WallTime;
+use rce_config::Poll;
 
 /// Runs the probes of one cluster, and keeps their results.
 pub(super) struct Prober {

@@ -13,13 +13,13 @@ use tokio::time::timeout;
 
 use super::Poller;
 use super::background_reads::BackgroundReads;
-use crate::config::Cluster;
 use crate::dns::Resolver;
 use rce_analysis::history::History;
 use rce_cluster::model::address::{Address, Target, is_loopback};
 use rce_cluster::model::cluster_nodes::NodeId;
 use rce_cluster::model::cluster_view::{ClusterView, Member, can_have_name};
 use rce_cluster::model::time::MonotonicTime;
+use rce_config::Cluster;
 
 /// Lookups of one cluster at the same time.
 const MAX_LOOKUPS: usize = 8;

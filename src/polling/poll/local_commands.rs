@@ -2,11 +2,11 @@
 //! if they are printed in the user's shell, because pages and notifications are read on machines that lack the exporter's TLS files.
 
 use super::Poller;
-use crate::config::{Cluster, Tls};
 use rce_cluster::model::address::{Address, Target};
 use rce_cluster::model::cluster_view::tls_options::TlsOptions;
 use rce_cluster::model::operator::REDIS_CLI;
 use rce_cluster::model::shell_quote::quote_for_shell;
+use rce_config::{Cluster, Tls};
 
 impl Poller {
     /// Makes the commands in the results connect with the TLS settings of `cluster`.

@@ -15,7 +15,6 @@ use tokio::time::timeout_at;
 use super::concurrency_limit::ConcurrencyLimit;
 use super::pings::PingedNode;
 use super::worker::{MAX_NODES_INLINE, Worker};
-use crate::config::{Cluster, Poll};
 use crate::query::{AdmittedRead, Connector, GRACE, LOOK_INTERVAL, NodeClient, OpenWait, ReadKind};
 use crate::schedule::{Schedule, TableChanges};
 use rce_analysis::history::History;
@@ -29,6 +28,7 @@ use rce_cluster::model::node_snapshot::pings::Pings;
 use rce_cluster::model::read_failure::ReadFailure;
 use rce_cluster::model::time::MonotonicTime;
 use rce_cluster::parse::{ParseCache, add_growing_replies};
+use rce_config::{Cluster, Poll};
 use rce_trackers::requests::serves_clients;
 
 /// Nodes that are queried for large replies at the same time.

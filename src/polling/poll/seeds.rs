@@ -13,13 +13,13 @@ use std::time::Duration;
 use tokio::task::{JoinError, JoinSet};
 use tokio::time::{Instant, timeout_at};
 
-use crate::config::Cluster;
 use crate::dns::Resolver;
 use crate::system_clock::now;
 use rce_cluster::commands::Replies;
 use rce_cluster::model::address::{Address, Target};
 use rce_cluster::model::cluster_view::{ClusterView, SeedAddress};
 use rce_cluster::model::errors::QueryError;
+use rce_config::Cluster;
 
 /// A configured seed and its addresses.
 struct ResolvedSeed {

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use crate::config::Cluster;
 use rce_analysis::poll_result::AnalysisSettings;
 use rce_cluster::model::address::AddressTranslator;
+use rce_config::Cluster;
 
 /// The settings of a configured cluster that parsing and checks need.
 pub fn analysis_settings(cluster: &Cluster, interval: Duration) -> AnalysisSettings {

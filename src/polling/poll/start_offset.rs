@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use crate::config::Poll;
 use crate::system_clock::now;
+use rce_config::Poll;
 
 /// The number of clusters whose key counts begin in the same poll interval.
 const COUNTS_PER_INTERVAL: usize = 16;

@@ -10,7 +10,6 @@ use std::time::{Duration, Instant};
 use tokio::task::JoinSet;
 
 use super::nodes::Nodes;
-use crate::config::{Cluster, Poll};
 use crate::query::{AdmittedRead, ReadKind};
 use crate::system_clock::{now, wall_clock};
 use rce_cluster::model::cluster_nodes::NodeId;
@@ -20,6 +19,7 @@ use rce_cluster::model::reply::Reply;
 use rce_cluster::model::time::WallTime;
 use rce_cluster::model::watched_keys::WatchedKey;
 use rce_cluster::model::watched_keys::key_commands::KeyCall;
+use rce_config::{Cluster, Poll};
 use rce_trackers::watched_keys::{KeyHistories, OwnReadCounter, ReadPlan};
 
 /// How long a poll waits for the watched keys.

@@ -4,9 +4,9 @@ use itertools::Itertools;
 use redis::RedisConnectionInfo;
 use secrecy::{ExposeSecret, SecretString};
 
-use crate::config::{Credentials, Secret, describe_path, find_secret_mistake, trim_line};
 use rce_cluster::model::errors::{ClassifiedError, ErrorCause, QueryError};
 use rce_cluster::model::reply::Reply;
+use rce_config::{Credentials, Secret, describe_path, find_secret_mistake, trim_line};
 
 /// The login of a new connection.
 pub(super) struct Login {

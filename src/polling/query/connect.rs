@@ -24,11 +24,11 @@ use super::protocol_detection::{
 use super::request::Request;
 use super::tls::{HandshakeError, TlsClient};
 use super::tls_fallback::TlsFallback;
-use crate::config::Cluster;
 use crate::dns::Resolver;
 use crate::exporter_metrics::ClusterCounters;
 use rce_cluster::model::address::{Address, Target};
 use rce_cluster::model::errors::{ClassifiedError, ErrorCause, QueryError};
+use rce_config::Cluster;
 
 /// An idle connection sends a TCP keepalive after this long, so that firewalls do not drop it, and a dead connection is detected.
 const KEEPALIVE: Duration = Duration::from_secs(30);

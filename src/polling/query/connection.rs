@@ -13,7 +13,6 @@ use super::disconnect_reason::disconnect_reason;
 use super::last_replies::LastReplies;
 use super::reply_reader::{ByteStream, ReplyReader};
 use super::request::{Request, Timing};
-use crate::config::Cluster;
 use crate::schedule::QueryOptions;
 use crate::system_clock;
 use rce_cluster::commands::{CommandId, ReplySize};
@@ -22,6 +21,7 @@ use rce_cluster::model::node_snapshot::CertificateExpiry;
 use rce_cluster::model::reply::Reply;
 use rce_cluster::model::time::WallTime;
 use rce_cluster::model::watched_keys::key_commands::KeyCall;
+use rce_config::Cluster;
 
 /// Without probes, a connection whose certificate expires soon is replaced after this long.
 const CERTIFICATE_CHECK: Duration = Duration::from_secs(3600);

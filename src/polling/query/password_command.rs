@@ -19,10 +19,10 @@ use tokio::process::Command;
 use tokio::time::{sleep, timeout};
 
 use super::deadline::{Deadline, QueryStep};
-use crate::config::{PasswordProgram, decode_secret};
 use rce_cluster::model::control_characters::replace_control_characters;
 use rce_cluster::model::errors::{ClassifiedError, ErrorCause, QueryError};
 use rce_cluster::model::log_message;
+use rce_config::{PasswordProgram, decode_secret};
 
 /// How long a password is used for new connections. The shortest tokens of cloud services are valid for 15 minutes.
 const LIFETIME: Duration = Duration::from_secs(600);

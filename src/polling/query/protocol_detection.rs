@@ -7,8 +7,8 @@ use rustls::{ClientConfig, ClientConnection, RootCertStore};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use super::reply_reader::ByteStream;
-use crate::config::tls_files::crypto_provider;
 use rce_cluster::model::errors::{ClassifiedError, ErrorCause, QueryError};
+use rce_config::tls_files::crypto_provider;
 
 /// The text of [`plain_port_error`].
 pub(super) const PLAIN_PORT: &str = "what answers does not speak TLS: is it the plain port?";

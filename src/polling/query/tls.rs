@@ -15,14 +15,14 @@ use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
-use crate::config::Tls;
-use crate::config::tls_files::{self, WatchedFiles, certificates};
 pub(super) use errors::classify_tls_error;
 use errors::{classify_handshake_error, find_expiry};
 use rce_cluster::model::address::Target;
 use rce_cluster::model::errors::{ClassifiedError, ErrorCause, QueryError};
 use rce_cluster::model::node_snapshot::CertificateExpiry;
 use rce_cluster::model::time::WallTime;
+use rce_config::Tls;
+use rce_config::tls_files::{self, WatchedFiles, certificates};
 use verifier::{AuthorityVerifier, NodeVerifier};
 
 /// Performs TLS handshakes with the settings of one cluster. Its files are read again when they have changed.

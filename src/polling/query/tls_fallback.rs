@@ -3,9 +3,9 @@
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 use super::protocol_detection::PLAIN_PORT;
-use crate::config::{Cluster, Credentials};
 use rce_cluster::model::errors::{ClassifiedError, ErrorCause, QueryError};
 use rce_cluster::model::log_message;
+use rce_config::{Cluster, Credentials};
 
 /// Whether new connections to the nodes of one cluster use plain text. The result of one server applies to all, until a server shows the
 /// opposite, because detecting the protocol takes half of the timeout.

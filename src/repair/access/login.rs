@@ -6,7 +6,7 @@ use crate::error::RepairError;
 use crate::terminal::Terminal;
 use rce_cluster::model::address::Target;
 use rce_cluster::model::shell_quote::quote_for_shell;
-use rce_polling::config::{Credentials, Secret};
+use rce_config::{Credentials, Secret};
 
 impl Access {
     /// Whether the login is that of the configuration.

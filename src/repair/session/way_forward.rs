@@ -9,11 +9,11 @@ use rce_cluster::model::cluster_view::{ClusterView, Member};
 use rce_cluster::model::operator::EXPORTER;
 use rce_cluster::model::shell_quote::quote_for_shell;
 use rce_cluster::shard::{Promotion, check_promotion, failover_candidates};
+use rce_config::Sources;
 use rce_daemon::run::output::print_error;
 use rce_operations::arguments::{Assign, Operation, Repair, Set};
 use rce_operations::nodes::find_node;
 use rce_operations::topology::absent::advise_after_refusal;
-use rce_polling::config::Sources;
 
 /// The only flag for the access to a cluster that takes no value.
 const SWITCH: &str = "--cluster.tls.insecure-skip-verify";

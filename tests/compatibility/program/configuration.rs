@@ -6,7 +6,7 @@ use std::path::Path;
 
 use itertools::Itertools;
 use rce_cluster::model::finding::Severity;
-use rce_polling::config::{Cluster, Config, PREFIX, Secret, Sources, load, web_config};
+use rce_config::{Cluster, Config, PREFIX, Secret, Sources, load, web_config};
 use secrecy::ExposeSecret;
 use serde_json::{Value as Json, json};
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 
-use rce_polling::config::{PREFIX, Sources, load};
+use rce_config::{PREFIX, Sources, load};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value as Json};
 

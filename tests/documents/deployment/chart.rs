@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 
-use rce_polling::config::{self, Config, Sources};
+use rce_config::{self as config, Config, Sources};
 use serde_json::Value;
 
 use super::rendered::{OLDEST_KUBERNETES, parse_objects, render_overlay, validate};

@@ -4,8 +4,8 @@
 use std::collections::BTreeSet;
 
 use clap::Parser;
+use rce_config as config;
 use rce_daemon::cli::Cli;
-use rce_polling::config;
 
 use super::{absolute, as_text, at, list, program_name, run, text, yaml};
 use common::real_servers::available;

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 
-use rce_polling::config::{self, Secret, Sources};
+use rce_config::{self as config, Secret, Sources};
 use serde_json::Value;
 
 use super::{absolute, as_text, at, files, list, yaml};

@@ -6,8 +6,8 @@ use common::web;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use rce_config::Web;
 use rce_daemon::run::healthcheck::{Unhealthy, check_health};
-use rce_polling::config::Web;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 use web::{limits, stalled, start};

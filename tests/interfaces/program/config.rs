@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use rce_cluster::model::check_limits::Limits;
 use rce_cluster::model::finding::Severity;
-use rce_polling::config::{Config, Secret, Sources, load};
+use rce_config::{Config, Secret, Sources, load};
 use secrecy::ExposeSecret;
 
 fn case(name: &str) -> PathBuf {

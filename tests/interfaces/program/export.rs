@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use rce_polling::config::{Config, Secret, Sources, load};
+use rce_config::{Config, Secret, Sources, load};
 use serde_json::{Value, json};
 use tempfile::tempdir;
 

@@ -3,7 +3,7 @@
 use std::fs;
 use std::process::Command;
 
-use rce_polling::config::{Cluster, Secret, Sources, load};
+use rce_config::{Cluster, Secret, Sources, load};
 use tempfile::tempdir;
 
 /// Runs the command; returns its exit code, standard output and standard error.

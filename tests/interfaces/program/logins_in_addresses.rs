@@ -3,7 +3,7 @@
 use std::fs;
 use std::process::Command;
 
-use rce_polling::config::{Config, Secret, Sources, load};
+use rce_config::{Config, Secret, Sources, load};
 use tempfile::tempdir;
 
 const SEED: &str = "seeds: ['redis://hunter2@127.0.0.1:1']";

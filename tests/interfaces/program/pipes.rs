@@ -3,7 +3,7 @@
 use std::io::Write;
 use std::process::{Command, Stdio};
 
-use rce_polling::config::Secret;
+use rce_config::Secret;
 use secrecy::ExposeSecret;
 
 use common::fake_cluster::Served;

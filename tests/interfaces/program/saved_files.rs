@@ -2,8 +2,8 @@
 
 use std::fs;
 
+use rce_config::{Config, PREFIX, Secret, Sources, load, tls_files};
 use rce_polling::capture;
-use rce_polling::config::{Config, PREFIX, Secret, Sources, load, tls_files};
 use secrecy::ExposeSecret;
 use tempfile::tempdir;
 

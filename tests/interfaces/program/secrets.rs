@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use rce_polling::config::{Sources, load, web_config};
+use rce_config::{Sources, load, web_config};
 use tempfile::tempdir;
 
 const SECRET: &str = "hunter2";

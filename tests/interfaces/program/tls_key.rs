@@ -1,6 +1,6 @@
 //! What the key `tls` means, in all its forms and places.
 
-use rce_polling::config::{Config, PREFIX, Sources, load, render_annotated};
+use rce_config::{Config, PREFIX, Sources, load, render_annotated};
 
 /// Loads a file, with variables given as `NAME=VALUE` without their prefix.
 fn load_text(name: &str, text: &str, variables: &str) -> Result<(Config, String), String> {

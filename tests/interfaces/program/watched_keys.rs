@@ -4,7 +4,7 @@ use std::fs;
 use std::process::Command;
 
 use rce_cluster::model::control_characters::escape_in_json;
-use rce_polling::config::{Config, Sources, load};
+use rce_config::{Config, Sources, load};
 use serde_json::{Value, json};
 use tempfile::tempdir;
 

@@ -4,7 +4,7 @@ use rce_analysis::history::History;
 use rce_cluster::model::address::{Address, Target};
 use rce_cluster::model::errors::QueryError;
 use rce_cluster::model::reply::Reply;
-use rce_polling::config::{Sources, load};
+use rce_config::{Sources, load};
 use rce_polling::poll::{Poller, PollerContext};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;

@@ -11,7 +11,7 @@ use rce_analysis::history::History;
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::finding::Finding;
 use rce_cluster::model::time::MonotonicTime;
-use rce_polling::config::{Config, Sources, load};
+use rce_config::{Config, Sources, load};
 use rce_polling::poll::{Poller, PollerContext};
 use rce_polling::system_clock::now;
 use tokio::sync::watch;

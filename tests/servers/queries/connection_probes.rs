@@ -8,7 +8,7 @@ use rce_analysis::history::History;
 use rce_cluster::model::errors::ErrorCause;
 use rce_cluster::model::node_snapshot::NodeSnapshot;
 use rce_cluster::model::node_snapshot::new_connections::ConnectionProbe;
-use rce_polling::config::{self, Credentials, PasswordProgram, Poll, Secret};
+use rce_config::{self as config, Credentials, PasswordProgram, Poll, Secret};
 use rce_polling::exporter_metrics::ClusterCounters;
 use rce_polling::poll::{Poller, PollerContext};
 use tokio::runtime::Runtime;

@@ -9,8 +9,8 @@ use rce_cluster::commands::{COMMANDS, CommandId, OptIns, QUERIED_SETTINGS, Repli
 use rce_cluster::model::address::{Address, Target};
 use rce_cluster::model::errors::QueryError;
 use rce_cluster::model::reply::Reply;
+use rce_config::Cluster;
 use rce_diagnosis::checks::CheckSettings;
-use rce_polling::config::Cluster;
 use rce_polling::system_clock;
 
 fn reply(replies: &Replies, command_id: CommandId) -> &Reply {

@@ -10,8 +10,8 @@ use rce_cluster::commands::Replies;
 use rce_cluster::model::errors::{ErrorCause, QueryError};
 use rce_cluster::model::reply::Reply;
 use rce_cluster::parse::parse_replies;
+use rce_config::{self as config, Credentials, Secret, Tls};
 use rce_polling::capture::{self, Anonymiser};
-use rce_polling::config::{self, Credentials, Secret, Tls};
 use tokio::net::TcpStream;
 
 use common::authority::Authority;

@@ -14,7 +14,7 @@ use rce_analysis::history::History;
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::address::{Address, Target};
 use rce_cluster::model::errors::QueryError;
-use rce_polling::config::{self, Credentials, Poll, Secret};
+use rce_config::{self as config, Credentials, Poll, Secret};
 use rce_polling::poll::{Poller, PollerContext};
 use tokio::runtime::{Builder, Runtime};
 use tokio::sync::watch;

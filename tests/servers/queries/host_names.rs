@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use rce_analysis::history::History;
 use rce_cluster::model::address::{Address, Target};
+use rce_config::{self as config, Poll};
 use rce_output::status::check_report::render_json;
-use rce_polling::config::{self, Poll};
 use rce_polling::poll::{Poller, PollerContext};
 
 use common::dns_server::{Answer, DnsServer};

@@ -10,9 +10,9 @@ use common::node_client::{TestClient, cluster, kind};
 use common::real_servers::await_that;
 use rce_analysis::poll_result::AnalysisSettings;
 use rce_cluster::model::errors::{ErrorCause, QueryError};
+use rce_config::{self as config, Cluster, Credentials, PasswordProgram, Sources};
 use rce_daemon::run::capture::capture;
 use rce_daemon::run::check::check_captures;
-use rce_polling::config::{self, Cluster, Credentials, PasswordProgram, Sources};
 use rce_polling::query::NodeClient;
 use tempfile::TempDir;
 

@@ -16,7 +16,7 @@ use rce_cluster::model::address::{Address, Target};
 use rce_cluster::model::cluster_nodes::FailureFlag;
 use rce_cluster::model::cluster_view::Member;
 use rce_cluster::model::errors::QueryError;
-use rce_polling::config::{self, Credentials, Secret};
+use rce_config::{self as config, Credentials, Secret};
 use rce_polling::poll::{Poller, PollerContext};
 use tokio::runtime::{Builder, Runtime};
 

@@ -8,7 +8,7 @@ use rce_analysis::history::History;
 use rce_analysis::poll_result::PollResult;
 use rce_cluster::model::address::{Address, Target};
 use rce_cluster::model::finding::CheckState;
-use rce_polling::config::{Cluster, Poll};
+use rce_config::{Cluster, Poll};
 use rce_polling::poll::{Poller, PollerContext};
 
 const CLUSTERS: Shape = Shape { clusters: 2, primaries: 5, replicas: 1 };

@@ -9,7 +9,7 @@ use rce_cluster::model::address::{Address, Target};
 use rce_cluster::model::errors::QueryError;
 use rce_cluster::model::reply::Reply;
 use rce_cluster::model::time::WallTime;
-use rce_polling::config::{Cluster, Tls};
+use rce_config::{Cluster, Tls};
 use tokio::net::{TcpListener, TcpStream};
 
 fn client(tls: Tls, node: &FakeNode) -> TestClient {

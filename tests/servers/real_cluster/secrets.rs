@@ -8,7 +8,7 @@ use std::process::Command;
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
-use rce_polling::config::{self, Sources, web_config};
+use rce_config::{self as config, Sources, web_config};
 
 use common::authority::Authority;
 use common::exporter::{CLUSTER, Exporter, Response};

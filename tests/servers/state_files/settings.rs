@@ -5,7 +5,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
 use std::process::Command;
 
-use rce_polling::config::{Sources, load};
+use rce_config::{Sources, load};
 
 use super::{assert_complete, simulate_cluster};
 use common::exporter::Exporter;

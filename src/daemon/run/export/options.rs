@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use crate::cli::{Export, Scrape};
+use rce_config::{Config, Poll, Web};
 use rce_diagnosis::checks::find_check;
 use rce_output::generators::Receivers;
-use rce_polling::config::{Config, Poll, Web};
 
 /// The options of an `export`; empty or `None` for the default.
 #[derive(Clone, Default, Serialize, Deserialize)]

@@ -4,10 +4,10 @@ use std::io;
 
 use rustls::{AlertDescription, CertificateError, Error, OtherError};
 
-use crate::config::tls_files::is_old_version;
 use crate::query::protocol_detection::plain_port_error;
 use rce_cluster::model::errors::{ClassifiedError, ErrorCause, QueryError};
 use rce_cluster::model::time::WallTime;
+use rce_config::tls_files::is_old_version;
 
 pub(super) fn classify_handshake_error(error: &io::Error) -> ClassifiedError {
     match error.get_ref().and_then(|inner| inner.downcast_ref::<Error>()) {

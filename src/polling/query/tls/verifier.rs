@@ -13,7 +13,7 @@ use rustls::{CertificateError, DigitallySignedStruct, Error, OtherError, RootCer
 use webpki::RawPublicKeyEntity;
 
 use super::issuers::has_trusted_issuer;
-use crate::config::tls_files::read_public_key;
+use rce_config::tls_files::read_public_key;
 
 /// The verifier of rustls, and the authorities that it trusts.
 #[derive(Debug)]

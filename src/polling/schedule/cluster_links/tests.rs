@@ -2,7 +2,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::*;
-use crate::config::Poll;
 use crate::schedule::Schedule;
 use rce_cluster::commands::{CommandId, CommandReply, Replies};
 use rce_cluster::model::address::{Address, Target};
@@ -10,6 +9,7 @@ use rce_cluster::model::node_snapshot::{BusLinks, Settings};
 use rce_cluster::model::reply::Reply;
 use rce_cluster::model::time::MonotonicTime;
 use rce_cluster::parse::{self, ParseCache};
+use rce_config::Poll;
 
 const FULL: f64 = 0.8;
 const BASELINE: u64 = 10_000;

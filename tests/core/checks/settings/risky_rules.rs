@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use rce_cluster::model::check_limits::Limits;
-use rce_polling::config::{Sources, load};
+use rce_config::{Sources, load};
 
 use common::scenario::{Analyzer, CheckedPoll};
 use common::simulated_cluster::Cluster;

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use rce_cluster::model::address::Address;
 use rce_cluster::model::operator::Operator;
+use rce_config::{Sources, load};
 use rce_output::status::check_report::render_text;
-use rce_polling::config::{Sources, load};
 
 use crate::checks::polls::healthy;
 use crate::checks::timeline::failed;

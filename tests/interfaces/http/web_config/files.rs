@@ -1,7 +1,7 @@
 //! Valid and invalid files, and their errors.
 
-use rce_polling::config::web_config::{WebConfig, read};
-use rce_polling::config::{self, ConfigErrors, Sources};
+use rce_config::web_config::{WebConfig, read};
+use rce_config::{self as config, ConfigErrors, Sources};
 
 use common::authority::Authority;
 

@@ -17,8 +17,8 @@ use tokio_rustls::TlsConnector;
 
 use common::authority::Authority;
 use common::web::{Answer, HANGS, HOUR, Server, answer, limits, start_with_web_config};
+use rce_config::tls_files::crypto_provider;
 use rce_daemon::http::ConnectionLimits;
-use rce_polling::config::tls_files::crypto_provider;
 
 /// Starts a server with a certificate of this authority, and `more` in `tls_server_config`.
 pub(crate) async fn serve(authority: &Authority, more: &str) -> Server {

@@ -1,6 +1,6 @@
 //! Passwords and keys in the configuration: where they are read from, and that they are never printed.
 
-use rce_polling::config::Sources;
+use rce_config::Sources;
 use secrecy::ExposeSecret;
 
 use super::{from_file, from_seeds, good, map};

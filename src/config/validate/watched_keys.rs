@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use crate::config::errors::Section;
-use crate::config::key_names::find_syntax_in_name;
+use crate::errors::Section;
+use crate::key_names::find_syntax_in_name;
 use rce_cluster::model::units::Text;
 use rce_cluster::model::watched_keys::{MAX_KEYS, MAX_NAME_BYTES};
 

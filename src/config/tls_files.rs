@@ -80,7 +80,7 @@ pub(super) fn read_pem<T>(file: &Path, parse: impl Fn(&[u8]) -> Result<T, String
 ///
 /// # Errors
 /// The file cannot be read, or holds something else.
-pub(crate) fn read_authorities(file: &Path) -> Result<Arc<RootCertStore>, String> {
+pub fn read_authorities(file: &Path) -> Result<Arc<RootCertStore>, String> {
     read_pem(file, |text| authorities(&parse_certificates(text)?))
 }
 
@@ -88,7 +88,7 @@ pub(crate) fn read_authorities(file: &Path) -> Result<Arc<RootCertStore>, String
 ///
 /// # Errors
 /// A file cannot be used, or they do not belong together.
-pub(crate) fn read_identity(cert_file: &Path, key_file: &Path) -> Result<CertifiedKey, String> {
+pub fn read_identity(cert_file: &Path, key_file: &Path) -> Result<CertifiedKey, String> {
     let chain = certificates(cert_file)?;
     let key = key(key_file)?;
     let cert_file = describe_path(cert_file);
@@ -111,15 +111,13 @@ pub(crate) fn read_identity(cert_file: &Path, key_file: &Path) -> Result<Certifi
 }
 
 /// The public key in a certificate of any version. The parser of rustls refuses X.509 version 1.
-pub(crate) fn read_public_key<'a>(
-    certificate: &'a CertificateDer<'_>,
-) -> Option<SubjectPublicKeyInfoDer<'a>> {
+pub fn read_public_key<'a>(certificate: &'a CertificateDer<'_>) -> Option<SubjectPublicKeyInfoDer<'a>> {
     let (_, parsed) = x509_parser::parse_x509_certificate(certificate).ok()?;
     Some(parsed.tbs_certificate.subject_pki.raw.into())
 }
 
 /// Whether rustls has refused a certificate because it is older than X.509 version 3.
-pub(crate) fn is_old_version(error: &CertificateError) -> bool {
+pub fn is_old_version(error: &CertificateError) -> bool {
     let CertificateError::Other(OtherError(other)) = error else { return false };
     other.downcast_ref() == Some(&webpki::Error::UnsupportedCertVersion)
 }
@@ -142,7 +140,7 @@ pub fn authorities(certificates: &[CertificateDer<'static>]) -> Result<Arc<RootC
 ///
 /// # Errors
 /// There are none.
-pub(crate) fn native_authorities() -> Result<Arc<RootCertStore>, String> {
+pub fn native_authorities() -> Result<Arc<RootCertStore>, String> {
     static STORE: OnceLock<Arc<RootCertStore>> = OnceLock::new();
     if let Some(store) = STORE.get() {
         return Ok(store.clone());

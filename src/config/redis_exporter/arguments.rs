@@ -1,7 +1,7 @@
 //! Reads one argument of redis_exporter.
 
 use super::flags::{FLAGS, Flag};
-use crate::config::errors::{Suggestion, suggest};
+use crate::errors::{Suggestion, suggest};
 
 const WANTED: &str = "wanted flags of redis_exporter, such as --redis.addr=redis://10.0.0.1:6379";
 

@@ -1,5 +1,5 @@
 //! The configuration as it is written, before validation; `config.example.yaml` explains every key. Sections that
-//! validation does not change have their types in [`crate::config`].
+//! validation does not change have their types in the root of this crate.
 
 use std::collections::BTreeMap;
 use std::net::{Ipv6Addr, SocketAddr, ToSocketAddrs};

@@ -8,8 +8,8 @@ use std::path::PathBuf;
 use secrecy::{ExposeSecret, SecretString};
 
 use crate::bounded_read::read_file;
-use crate::config::file::MAX_BYTES;
-use crate::config::seed::Seed;
+use crate::file::MAX_BYTES;
+use crate::seed::Seed;
 use rce_cluster::model::text_encoding::convert_to_utf8;
 
 /// What a password file contains.

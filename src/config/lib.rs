@@ -7,8 +7,11 @@
 //! Each step adds its `errors` and warnings to a report. Only if there are any, `origins` finds the lines of the keys.
 //! [`web_config`] reads the other file, `--web.config.file`, in the same way.
 
+#![warn(clippy::needless_for_each)]
+
 mod annotated;
-pub(crate) mod credentials;
+pub mod bounded_read;
+mod credentials;
 mod errors;
 mod file;
 mod key_names;
@@ -43,8 +46,9 @@ use std::time::Duration;
 use serde::Deserialize;
 
 pub use annotated::{EXAMPLE, render_annotated};
-pub use credentials::{Credentials, DEFAULT_USER, PasswordProgram, Secret};
-pub(crate) use credentials::{decode_secret, find_secret_mistake, trim_line};
+pub use credentials::{
+    Credentials, DEFAULT_USER, PasswordProgram, Secret, decode_secret, find_secret_mistake, trim_line,
+};
 pub use errors::ConfigErrors;
 pub use paths::describe_path;
 pub use pipes::is_stream;

@@ -12,7 +12,7 @@ use rce_cluster::model::sorting::Ordered;
 use secrets::remove_secrets;
 
 /// The configuration file that explains every key.
-pub const EXAMPLE: &str = include_str!("../../../config.example.yaml");
+pub const EXAMPLE: &str = include_str!("../../config.example.yaml");
 
 type Keys = Map<String, Value>;
 

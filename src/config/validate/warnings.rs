@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
-use crate::config::errors::Report;
-use crate::config::{Cluster, Secret, Tls, describe_path, is_stream, tls_files, tls_key};
+use crate::errors::Report;
+use crate::{Cluster, Secret, Tls, describe_path, is_stream, tls_files, tls_key};
 use rce_cluster::model::address::Target;
 
 const NO_HOST: &str =

@@ -6,8 +6,8 @@ use secrecy::{ExposeSecret, SecretString};
 use serde_json::Value;
 
 use super::Keys;
-use crate::config::credentials::{Secret, is_command_line, is_same_secret};
-use crate::config::seed::{Seed, resolve_lone_words};
+use crate::credentials::{Secret, is_command_line, is_same_secret};
+use crate::seed::{Seed, resolve_lone_words};
 
 const PASSWORD_KEYS: [&str; 3] = ["password", "password_file", "password_command"];
 

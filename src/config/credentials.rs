@@ -47,7 +47,7 @@ impl Secret {
 }
 
 /// The secret in the content of a file or the output of a program; `None` if that is in no Unicode encoding.
-pub(crate) fn decode_secret(bytes: Vec<u8>) -> Option<SecretString> {
+pub fn decode_secret(bytes: Vec<u8>) -> Option<SecretString> {
     // The bytes are moved, not copied: the secret's type erases them.
     let text = SecretString::from(String::from_utf8(convert_to_utf8(bytes)).ok()?);
     Some(strip_newline(&text))
@@ -62,7 +62,7 @@ pub(crate) fn strip_newline(text: &SecretString) -> SecretString {
 
 /// Removes what editors and programs add to a line: a byte order mark, its end, and blank lines after it. Spaces in the line
 /// stay, because a password may end in one.
-pub(crate) fn trim_line(text: &str) -> &str {
+pub fn trim_line(text: &str) -> &str {
     let text = text.trim_start_matches('\u{feff}');
     let (visible, blank) = text.split_at(text.trim_end().len());
     text.split_at(visible.len() + blank.find(['\r', '\n']).unwrap_or(blank.len())).0
@@ -70,7 +70,7 @@ pub(crate) fn trim_line(text: &str) -> &str {
 
 /// Looks for a typical mistake in a user name or password, and describes it as the end of a sentence: "has spaces at the end: remove them".
 /// The secret may still be right, so the text is shown only after a server has refused the login.
-pub(crate) fn find_secret_mistake(secret: &SecretString) -> Option<&'static str> {
+pub fn find_secret_mistake(secret: &SecretString) -> Option<&'static str> {
     const QUOTES: [char; 7] = ['"', '\'', '“', '”', '„', '‘', '’'];
     let text = secret.expose_secret();
     let name = text.split_once(['=', ':', ' ']).map(|(name, _)| name.to_lowercase()).unwrap_or_default();
@@ -110,7 +110,7 @@ pub struct PasswordProgram {
 
 impl PasswordProgram {
     /// The text that names the program in messages. Only a path is shown, because any other text may be a password in the wrong place.
-    pub(crate) fn shown_path(&self) -> &str {
+    pub fn shown_path(&self) -> &str {
         let is_path = self.program.starts_with('/') && !self.program.contains(char::is_whitespace);
         if is_path { &self.program } else { "…" }
     }
