@@ -1,11 +1,13 @@
 //! The command `export`: writes the files for Prometheus, Alertmanager, Grafana, the servers and the exporter itself.
 
 mod directory;
-mod earlier_options;
 mod options;
+mod replacement;
 mod report;
 mod rule_intervals;
 mod scrape_jobs;
+
+use std::path::Path;
 
 use anyhow::Context;
 use itertools::Itertools;
@@ -14,12 +16,12 @@ use serde_json::json;
 use super::acl_script::write_acl_script;
 use crate::cli::{Export, Scrape};
 use directory::{ExportRecord, ExportedFile};
-use earlier_options::{DEFAULT_TARGET, EarlierFiles};
 use options::Options;
+use rce_config::{self as config, Config, Poll, Sources, Web};
 use rce_output::generators::{
     TEMPLATES_FILE, add_dashboard_links, configure_alertmanager, notification_templates,
 };
-use rce_polling::config::{self, Config, Poll, Sources, Web};
+use replacement::replace_part;
 use rule_intervals::adapt_alert_intervals;
 use scrape_jobs::{adapt_jobs, adapt_recording_intervals};
 
@@ -38,6 +40,18 @@ const ACL: &str = "acl.txt";
 /// The configuration of the exporter. It is never replaced, because it may be the only list of the user's clusters.
 const CONFIG: &str = "config.yaml";
 
+/// The address at which the example configuration of Prometheus scrapes the exporter.
+const DEFAULT_TARGET: &str = "localhost:19121";
+
+/// The comment in that example which shows the label `exporter_url`.
+const EXPORTER_URL_HINT: &str = r#"        # Links in alerts lead to the target, or to this address:
+        # labels: { exporter_url: "https://redis.example.com" }
+"#;
+
+/// The task for a directory that has the files of an export, but no record of its options.
+const REPEAT_FLAGS: &str = "the flags of an earlier export are not known; if it had any, such as --scrape or --label, \
+                            run export again with them";
+
 /// Writes the `shipped` files, given as name and content, and those made from the configuration. It renews the files of an earlier
 /// export, and keeps those that the user has edited. Returns the text to print.
 ///
@@ -51,10 +65,9 @@ pub fn export(
 ) -> anyhow::Result<String> {
     let directory = &command.directory;
     let record = ExportRecord::read(directory)?;
-    let earlier =
-        EarlierFiles::read(&directory.join(PROMETHEUS), &directory.join(MIGRATION), &directory.join(CONFIG));
+    let exported = load_exported_config(directory);
     let is_example = sources.seeds == [Export::EXAMPLE_SEED] && command.seeds.seeds.is_empty();
-    let options = earlier.complete(record.options.clone()).with_changes(command, config, is_example);
+    let options = recall_options(&record, exported.as_ref()).with_changes(command, config, is_example);
     let secrets = std::path::absolute(directory).context("cannot read the working directory")?;
     let receivers = &options.receivers;
     let target = options.target.as_deref().unwrap_or(DEFAULT_TARGET);
@@ -64,28 +77,8 @@ pub fn export(
     let mut texts =
         vec![("config.example.yaml", config::EXAMPLE.to_owned()), (TEMPLATES_FILE, notification_templates())];
     for &(name, text) in shipped {
-        let text = match name {
-            PROMETHEUS => add_exporter_url(
-                adapt_jobs(&adapt_prometheus(text, target), scrape, target),
-                target,
-                &options,
-            ),
-            MIGRATION => {
-                let rules = adapt_recording_intervals(&set_slow_interval(text, &options), scrape);
-                add_labels(&rules, &options)
-            }
-            ALERTMANAGER if !receivers.choices.is_empty() => {
-                configure_alertmanager(receivers, &secrets, grafana.is_some())
-            }
-            _ if name.starts_with("rules/") => {
-                let rules = adapt_alert_intervals(text, &options.raised_checks);
-                match grafana {
-                    Some(url) => add_dashboard_links(&rules, url),
-                    None => rules,
-                }
-            }
-            _ => text.to_owned(),
-        };
+        let text = adapt_shipped_file(name, text, &options, &secrets)
+            .with_context(|| format!("nothing written: cannot adapt {name}"))?;
         texts.push((name, text));
     }
 
@@ -93,9 +86,10 @@ pub fn export(
     if !is_example || !directory.join(CONFIG).exists() {
         texts.push((ACL, write_acl_script(&config.clusters)));
         let settings;
-        (settings, tasks) = config::render_annotated(&keep_listen_address(sources, config, &earlier))?;
+        (settings, tasks) =
+            config::render_annotated(&keep_listen_address(sources, config, exported.as_ref()))?;
         texts.push((CONFIG, settings));
-    } else if let Some(exported) = &earlier.config {
+    } else if let Some(exported) = &exported {
         texts.push((ACL, write_acl_script(&exported.clusters)));
     }
 
@@ -114,15 +108,40 @@ pub fn export(
     let files =
         texts.into_iter().map(|(name, text)| ExportedFile { name, text, may_replace: name != CONFIG });
     let changes = record.write_files(directory, &Vec::from_iter(files), options)?;
+    if !record.exists() && changes.to_merge.iter().any(|name| [PROMETHEUS, MIGRATION].contains(name)) {
+        tasks.push(REPEAT_FLAGS.to_owned());
+    }
     Ok(report::format_report(directory, &changes, tasks) + &test_page)
+}
+
+/// Loads the configuration that an earlier export has written, with the user's edits; `None` if it is missing or invalid.
+fn load_exported_config(directory: &Path) -> Option<Config> {
+    let file = directory.join(CONFIG);
+    if !file.is_file() {
+        return None;
+    }
+    config::load(&Sources { file: Some(file), ..Sources::default() }).ok()
+}
+
+/// Returns the options of the earlier export. Without a record, only those in the `exported` configuration are known.
+fn recall_options(record: &ExportRecord, exported: Option<&Config>) -> Options {
+    let configured = exported.map(Options::from_config).unwrap_or_default();
+    if !record.exists() {
+        return configured;
+    }
+
+    // The user may have raised a priority in that file since the export.
+    let mut options = record.options.clone();
+    options.raised_checks.extend(configured.raised_checks);
+    options
 }
 
 /// Returns `sources` with the listen address of the earlier exported configuration, unless another address is given. The address is kept
 /// because Prometheus goes on scraping it.
-fn keep_listen_address(sources: &Sources, config: &Config, earlier: &EarlierFiles) -> Sources {
+fn keep_listen_address(sources: &Sources, config: &Config, exported: Option<&Config>) -> Sources {
     let mut sources = sources.clone();
     let default = Web::default().listen;
-    if let Some(Config { web, .. }) = &earlier.config
+    if let Some(Config { web, .. }) = exported
         && web.listen != default
         && config.web.listen == default
     {
@@ -132,25 +151,54 @@ fn keep_listen_address(sources: &Sources, config: &Config, earlier: &EarlierFile
     sources
 }
 
-fn adapt_prometheus(example: &str, target: &str) -> String {
-    let text = example.replace("deploy/prometheus/one.yml", PROMETHEUS).replace("../../alerts/", "rules/");
-    text.replace(DEFAULT_TARGET, target)
+/// Returns the text of a shipped file with the user's options. `secrets` is the directory with the secrets of the receivers.
+fn adapt_shipped_file(name: &str, text: &str, options: &Options, secrets: &Path) -> anyhow::Result<String> {
+    let grafana = options.grafana_url.as_deref();
+    match name {
+        PROMETHEUS => adapt_prometheus(text, options),
+        MIGRATION => {
+            let rules = set_slow_interval(text, options)?;
+            let rules = adapt_recording_intervals(&rules, options.scrape.unwrap_or_default());
+            Ok(add_labels(&rules, options))
+        }
+        ALERTMANAGER if !options.receivers.choices.is_empty() => {
+            Ok(configure_alertmanager(&options.receivers, secrets, grafana.is_some()))
+        }
+        _ if name.starts_with("rules/") => {
+            let rules = adapt_alert_intervals(text, &options.raised_checks)?;
+            match grafana {
+                Some(url) => Ok(add_dashboard_links(&rules, url)),
+                None => Ok(rules),
+            }
+        }
+        _ => Ok(text.to_owned()),
+    }
+}
+
+fn adapt_prometheus(example: &str, options: &Options) -> anyhow::Result<String> {
+    let target = options.target.as_deref().unwrap_or(DEFAULT_TARGET);
+    let text = replace_part(example, "deploy/prometheus/one.yml", PROMETHEUS)?;
+    let text = replace_part(&text, "../../alerts/", "rules/")?;
+    let text = replace_part(&text, DEFAULT_TARGET, target)?;
+    let text = adapt_jobs(&text, options.scrape.unwrap_or_default(), target)?;
+    match &options.exporter_url {
+        Some(url) => add_exporter_url(&text, target, url),
+        None => Ok(text),
+    }
 }
 
 /// Adds the label `exporter_url` to the target of each scrape job. Alerts build their links from it.
-fn add_exporter_url(prometheus: String, target: &str, options: &Options) -> String {
-    let Some(url) = &options.exporter_url else { return prometheus };
+fn add_exporter_url(prometheus: &str, target: &str, url: &str) -> anyhow::Result<String> {
+    let without_hint = replace_part(prometheus, EXPORTER_URL_HINT, "")?;
     let line = format!("- targets: [\"{target}\"]\n");
-    let is_hint = |it: &&str| it.contains("# Links in alerts") || it.contains("# labels: { exporter_url");
-    let without_hint: String = prometheus.split_inclusive('\n').filter(|it| !is_hint(it)).collect();
-    without_hint.replace(&line, &format!("{line}        labels: {{ exporter_url: {} }}\n", json!(url)))
+    replace_part(&without_hint, &line, &format!("{line}        labels: {{ exporter_url: {} }}\n", json!(url)))
 }
 
 /// Sets the interval of the rules that record command statistics to the slow poll interval, at which the exporter reads them.
-fn set_slow_interval(rules: &str, options: &Options) -> String {
+fn set_slow_interval(rules: &str, options: &Options) -> anyhow::Result<String> {
     let line = |seconds| format!("interval: {seconds}s\n");
     let default = Poll::default().slow_interval.as_secs();
-    rules.replace(&line(default), &line(options.slow_interval_seconds.unwrap_or(default)))
+    replace_part(rules, &line(default), &line(options.slow_interval_seconds.unwrap_or(default)))
 }
 
 /// Adds the user's labels to each recording rule. They are not set for the whole group, because Prometheus 2 rejects that.
