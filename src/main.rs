@@ -16,6 +16,10 @@ use rce_daemon::run::exit_code::{FAILED, INVALID, UNKNOWN};
 use rce_daemon::run::{self, output};
 use secrecy::SecretString;
 
+/// A poll of a large cluster makes and frees many small values. With this allocator, it needs less CPU time than with that of the C library.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 /// The files of the repository that `export` writes, by their names there.
 const EXPORTED: [(&str, &str); 8] = [
     ("rules/health.rules.yml", include_str!("../alerts/health.rules.yml")),
