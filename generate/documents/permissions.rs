@@ -1,10 +1,10 @@
-//! Generated parts of `docs/reference/redis-acl.md`: the ACL commands for each server version, and the table of all commands.
+//! Generated parts of `docs/reference/redis-acl.md`: the ACL commands, the rules for each server version, and the table of all commands.
 
 use anyhow::{Context, Result};
 use rce_cluster::commands::{COMMANDS, Command, Frequency, Need, OptIns};
 use rce_cluster::model::watched_keys::key_commands::KeyCommand;
 use rce_diagnosis::checks::CHECKS;
-use rce_output::generators::{ACL_SERVERS, AclRules, PASSWORD_RULE, acl_line, acl_line_without_settings};
+use rce_output::generators::{ACL_SERVERS, AclRules, PASSWORD_RULE, acl_line};
 
 use super::blocks::{replace_block, table};
 
@@ -12,14 +12,10 @@ use super::blocks::{replace_block, table};
 pub(crate) fn update_reference(document: &str) -> Result<String> {
     let mut text = replace_block(document, "## Create the user on all nodes at once", &shell_commands())?;
 
-    for (servers, since) in ACL_SERVERS {
-        let block = format!("```\n{}\n```", acl_line(since));
-        text = replace_block(&text, &format!("### {servers}"), &block)?;
-    }
-    for (servers, since) in ACL_SERVERS {
-        let block = format!("```\n{}\n```", acl_line_without_settings(since));
-        text = replace_block(&text, &format!("### {servers}, without CONFIG GET"), &block)?;
-    }
+    let (_, of_oldest) = ACL_SERVERS[0];
+    let oldest_line = acl_line(of_oldest);
+    text = replace_block(&text, "## ACL SETUSER by version", &format!("```\n{oldest_line}\n```"))?;
+    text = replace_block(&text, "### Further rules", &format_further_rules(&oldest_line))?;
 
     let mut costs = Vec::new();
     for check in CHECKS {
@@ -33,6 +29,19 @@ pub(crate) fn update_reference(document: &str) -> Result<String> {
 
     let head = ["Command", "Needed", "Sent", "Servers", "ACL rule", "Without it", "Label `probe`"];
     replace_block(&text, "## All commands", &table(head, COMMANDS.iter().map(row)))
+}
+
+/// A code block with one line for each newer server version. The line has the rules that the command for the oldest version lacks.
+fn format_further_rules(oldest_line: &str) -> String {
+    let oldest_words: Vec<&str> = oldest_line.split(' ').collect();
+
+    let mut lines = String::new();
+    for (servers, since) in ACL_SERVERS.into_iter().skip(1) {
+        let line = acl_line(since);
+        let further: Vec<&str> = line.split(' ').filter(|word| !oldest_words.contains(word)).collect();
+        lines += &format!("{servers}: {}\n", further.join(" "));
+    }
+    format!("```text\n{lines}```")
 }
 
 /// The page about watched keys with the current table of their commands.

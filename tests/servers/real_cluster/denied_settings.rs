@@ -15,15 +15,25 @@ pub(super) fn run(arguments: &[&str]) -> (Option<i32>, String) {
     (output.status.code(), String::from_utf8(output.stdout).unwrap())
 }
 
-/// Creates the user on all nodes, with the newest line of `access` that the servers accept.
+/// Creates the user on all nodes as `access` describes it: with its ACL command, and the newest further rules that the servers accept.
 pub(super) fn create_user(cluster: &Cluster, has_config_get: bool) {
     let text = run(&["access"]).1.replace(">YOUR PASSWORD", ">pw");
-    let lines = text.lines().rev().filter(|line| line.starts_with("ACL SETUSER monitor on"));
-    let lines = lines.filter(|line| line.contains("+config|get") == has_config_get);
+    let command = text.lines().find(|line| line.starts_with("ACL SETUSER monitor on")).unwrap();
+
+    let mut further_rules = vec![""];
+    for line in text.lines() {
+        if let Some(colon) = line.find(": +") {
+            further_rules.push(&line[colon + 1..]);
+        }
+    }
 
     let mut accepted = None;
-    for line in lines {
-        let words: Vec<_> = line.split(' ').collect();
+    for rules in further_rules.into_iter().rev() {
+        let mut words: Vec<&str> = command.split(' ').chain(rules.split_whitespace()).collect();
+        if !has_config_get {
+            words.retain(|word| *word != "+config|get");
+        }
+
         let reply = cluster.cli(cluster.primary(0), &words);
         if reply == "OK" {
             accepted = Some(words);

@@ -53,7 +53,7 @@ fn pasted_line_creates_no_password() {
         assert!(!is_accepted, "{block}: {output}");
     }
 
-    assert!(for_prompt.len() > 20 && for_shell.len() == 4, "{for_prompt:?} {for_shell:?}");
+    assert!(for_prompt.len() == 3 && for_shell.len() == 4, "{for_prompt:?} {for_shell:?}");
     assert_eq!(cluster.cli(node, &["ACL", "LIST"]), users);
 }
 

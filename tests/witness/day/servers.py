@@ -13,7 +13,7 @@ from witness_run import numbers
 
 # The backlog is the default of Redis. It is too small for this load, so that advice about it is true.
 SETTINGS = {"maxmemory": "16mb", "maxmemory-policy": "allkeys-lru", "repl-backlog-size": "1mb", "cluster-node-timeout": "15000"}
-ACL_HEADINGS = {
+ACL_VERSIONS = {
     "redis-7.0": "Redis 7.0",
     "redis-8.8": "Redis 8.2 and later",
     "valkey-9": "Valkey 9",
@@ -23,10 +23,12 @@ COUNTERS = ["evicted_keys", "keyspace_hits", "keyspace_misses", "master_repl_off
 
 def find_acl_command(binary: str, server: str) -> list[str]:
     """The command that `access` prints for this server."""
-    found = re.search(rf"^### {ACL_HEADINGS[server]}.*\n+```\n(ACL SETUSER monitor .*)", lab.run(binary, "access"), re.M)
-    if not found:
-        raise LookupError(f"`access` prints no ACL command under the heading {ACL_HEADINGS[server]}")
-    return found[1].replace("YOUR PASSWORD", lab.PASSWORD).split()
+    page = lab.run(binary, "access")
+    command = re.search(r"^ACL SETUSER monitor .*", page, re.M)
+    further = re.search(rf"^{ACL_VERSIONS[server]}.*: (\+.*)", page, re.M)
+    if not command or not further:
+        raise LookupError(f"`access` prints no ACL rules for {ACL_VERSIONS[server]}")
+    return command[0].replace("YOUR PASSWORD", lab.PASSWORD).split() + further[1].split()
 
 
 def configure(node: lab.Node, acl_command: list[str]) -> None:
