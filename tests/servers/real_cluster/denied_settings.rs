@@ -22,8 +22,9 @@ pub(super) fn create_user(cluster: &Cluster, has_config_get: bool) {
 
     let mut further_rules = vec![""];
     for line in text.lines() {
-        if let Some(colon) = line.find(": +") {
-            further_rules.push(&line[colon + 1..]);
+        let Some((_, rules)) = line.split_once(": ") else { continue };
+        if rules.starts_with('+') {
+            further_rules.push(rules);
         }
     }
 
