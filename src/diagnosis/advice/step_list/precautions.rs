@@ -1,5 +1,5 @@
 //! The rules that insert precautions before a step. Each rule belongs to one effect of a step, and holds in every list.
-//! docs/development/steps.md has a table of them.
+//! The steps that send the person to another finding first are in the module `warnings`.
 
 use std::collections::BTreeSet;
 
