@@ -10,7 +10,7 @@ mod receivers;
 
 use std::time::Duration;
 
-pub use acl::{ACL_SERVERS, AclRules, PASSWORD_RULE, acl_line, acl_line_without_settings};
+pub use acl::{ACL_SERVERS, AclRules, PASSWORD_RULE, acl_line};
 pub use alertmanager_config::{TEMPLATES_FILE, configure_alertmanager, format_routing};
 pub use check_table::{ClusterValues, insert_configured_values, list_check_cells, write_check_tables};
 pub use dashboard_links::{DASHBOARD_PATH, add_dashboard_links};

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use itertools::Itertools;
 
-use rce_cluster::commands::{COMMANDS, Command, CommandId, OptIns};
+use rce_cluster::commands::{COMMANDS, Command, OptIns};
 use rce_cluster::model::shell_quote::quote_for_shell;
 use rce_cluster::model::watched_keys::permissions::AclSupport;
 
@@ -33,18 +33,10 @@ const RULES_PER_LINE: usize = 7;
 /// Returns the ACL SETUSER command for a user with the minimum permissions. `since` selects the newer commands that the servers have,
 /// as in `ACL_SERVERS`. Other commands are left out, because from Redis 7.0 on a server rejects the whole ACL SETUSER if it names an
 /// unknown subcommand.
-pub fn acl_line(since: &[&str]) -> String {
-    format_acl_line(&list_rules(OptIns::default(), |row| is_in(row, since)))
-}
-
-/// The command of [`acl_line`] without CONFIG GET, whose permission also reads the servers' passwords.
-pub fn acl_line_without_settings(since: &[&str]) -> String {
-    let settings = CommandId::ConfigGet.definition().name;
-    format_acl_line(&list_rules(OptIns::default(), |row| is_in(row, since) && row.name != settings))
-}
-
+///
 /// The password is a placeholder of two words, so that a server refuses a line that is pasted unchanged.
-fn format_acl_line(rules: &[String]) -> String {
+pub fn acl_line(since: &[&str]) -> String {
+    let rules = list_rules(OptIns::default(), |row| is_in(row, since));
     format!(
         "ACL SETUSER monitor on >YOUR PASSWORD resetkeys resetchannels -@all {} {CLIENT_NAME_RULE}",
         rules.join(" ")
