@@ -12,7 +12,7 @@ use rce_cluster::model::finding::Severity;
 use rce_cluster::model::units;
 use rce_diagnosis::checks::Check;
 use rce_diagnosis::problems::inhibition::list_causes_first;
-use rce_output::generators::alert_name;
+use rce_output::generators::{P1_RULE_INTERVAL, alert_name};
 use rce_output::status::render_plain_text;
 
 const FILE_HEADER: &str = "\
@@ -51,7 +51,7 @@ struct RuleGroup {
 
 /// Each group is evaluated as rarely as its alerts allow.
 const GROUPS: [RuleGroup; 4] = [
-    RuleGroup { name: "p1", interval: "15s", has_check: |check| check.severity == Severity::P1 },
+    RuleGroup { name: "p1", interval: P1_RULE_INTERVAL, has_check: |check| check.severity == Severity::P1 },
     // The `group_wait` of a P2 must cover an interval. Otherwise one failure would send two notifications, or a symptom before its cause.
     RuleGroup { name: "p2", interval: "20s", has_check: |check| check.severity == Severity::P2 },
     // A symptom must end before its cause, which the exporter ends 30 s later.

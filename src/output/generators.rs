@@ -19,6 +19,9 @@ pub use receivers::{EMAIL, INTEGRATIONS, Integration, OPSGENIE, ReceiverChoice, 
 
 use rce_diagnosis::checks::Check;
 
+/// How often the rules of the P1 alerts are evaluated.
+pub const P1_RULE_INTERVAL: &str = "15s";
+
 /// The name of a check's alert: `RedisClusterSplitBrain`.
 pub fn alert_name(check: &Check) -> String {
     format!("RedisCluster{}", to_pascal_case(check.code))

@@ -5,11 +5,9 @@ use std::collections::BTreeSet;
 use serde_json::Value as Json;
 
 use super::replacement::replace_part;
+use rce_output::generators::P1_RULE_INTERVAL;
 
-/// The interval of the alerts that are P1 by default.
-const SHORTEST_INTERVAL: &str = "15s";
-
-/// Gives the shortest interval to each group with a check whose priority is raised in any cluster. Its page would otherwise wait for the
+/// Gives the interval of the P1 alerts to each group with a check whose priority is raised in any cluster. Its page would otherwise wait for the
 /// interval of its default priority.
 pub(super) fn adapt_alert_intervals(rules: &str, raised: &BTreeSet<String>) -> anyhow::Result<String> {
     let mut text = rules.to_owned();
@@ -25,7 +23,7 @@ pub(super) fn adapt_alert_intervals(rules: &str, raised: &BTreeSet<String>) -> a
         if codes.any(|code| raised.contains(code)) {
             let name = group["name"].as_str().unwrap_or_default();
             let interval = group["interval"].as_str().unwrap_or_default();
-            text = replace_part(&text, &format_head(name, interval), &format_head(name, SHORTEST_INTERVAL))?;
+            text = replace_part(&text, &format_head(name, interval), &format_head(name, P1_RULE_INTERVAL))?;
         }
     }
     Ok(text)
