@@ -13,7 +13,7 @@
 //! - `-- --nodes 30` measures one size.
 //! - `-- --rounds 3` measures each program three times, and shows the medians.
 //! - `-- --short` tries the benchmark with six nodes in a few minutes.
-//! - `-- --defaults` measures only the whole monitoring, with 6 and 30 nodes. `--commands 10` or `60` chooses one application.
+//! - `-- --defaults` measures only the whole monitoring, with 6 and 30 nodes. `--commands 15` or `60` chooses one application.
 //! - `-- --latency 180` only compares the latency of a client with that of both exporters, for 180 seconds. `RCE_SERVER` names the server.
 //! - `-- --watched-keys 60` measures only what watched keys cost, in 60 passes.
 //!
@@ -114,7 +114,7 @@ fn compare_defaults(peer: &str, sizes: &[usize], is_short: bool) {
     let times = if is_short { defaults::Times::SHORT } else { defaults::Times::FULL };
     let mut table = defaults::new_table();
     for &nodes in sizes.iter().filter(|nodes| **nodes <= MAX_NODES_SIDE_BY_SIDE) {
-        for commands in [&load::TEN_COMMANDS[..], &load::COMMANDS] {
+        for commands in [&load::ORDINARY_COMMANDS[..], &load::COMMANDS] {
             if number_after("--commands").is_none_or(|wanted| wanted == commands.len()) {
                 defaults::measure(&mut table, peer, defaults::Shape { nodes, commands }, times);
             }

@@ -73,16 +73,21 @@ pub(crate) const COMMANDS: [&str; 60] = [
     "GETBIT K:bit N",
 ];
 /// The commands of an ordinary application.
-pub(crate) const TEN_COMMANDS: [&str; 10] = [
+pub(crate) const ORDINARY_COMMANDS: [&str; 15] = [
     "SET K:s:N v",
     "GET K:s:N",
     "EXPIRE K:s:N 3600",
     "INCR K:n",
-    "MGET K:a K:b",
     "HSET K:h f:N v",
     "HGET K:h f:N",
+    "LPUSH K:l N",
+    "RPOP K:l",
+    "SADD K:t N",
+    "SCARD K:t",
     "ZADD K:z N m:N",
     "ZRANGE K:z 0 9",
+    "EXISTS K:s:N",
+    "TTL K:s:N",
     "DEL K:x",
 ];
 /// A command that fails with WRONGTYPE on a primary and on a replica.
