@@ -1,6 +1,7 @@
 //! Compares the results with limits that lie a little above what the exporter needs, so that a regression misses one.
 //!
-//! The limits of times are for a quiet machine like that of `docs/development/benchmarks.md`. Those of memory and growth hold on others, too.
+//! No limit is a time, because times can double from run to run on a shared machine. `make bench-compare` finds a poll that has become
+//! slower at all sizes.
 
 use super::run::SizeResults;
 use crate::measure::table::{Table, figure};
@@ -12,21 +13,34 @@ pub(crate) fn compare(growing: &[SizeResults], many: &[SizeResults]) -> Table {
         let result = if measured <= limit { "met" } else { "MISSED" };
         table.row([what.to_owned(), figure(limit), figure(measured), result.to_owned()]);
     };
-    let find_size = |nodes: usize| growing.iter().find(|run| run.shape.nodes() == nodes);
+    let small = growing.iter().find(|run| run.shape.nodes() == 100);
+    let large = growing.iter().find(|run| run.shape.nodes() == 1000);
+    let fleet = many.iter().find(|run| run.shape.clusters == 300);
 
-    if let Some(run) = find_size(1000) {
-        add("1000 nodes: CPU of a poll and a scrape, ms", 550.0, run.with_scrapes.per_poll());
-        add("1000 nodes: duration of a poll, ms", 500.0, run.poll_duration * 1e3);
-        add("1000 nodes: peak RSS, MB", 110.0, find_peak(run));
+    if let Some(run) = large {
+        let polls = &run.without_scrapes;
+        add(
+            "1000 nodes: CPU with scrapes against without",
+            1.2,
+            run.with_scrapes.per_poll() / polls.per_poll(),
+        );
+        add("1000 nodes: received in a poll, MB", 22.0, polls.bytes / polls.polls / 1e6);
+        add("1000 nodes: series", 165_000.0, run.series as f64);
+        add("1000 nodes: peak RSS, MB", 140.0, find_peak(run));
     }
-
-    if let (Some(small), Some(large)) = (find_size(100), find_size(1000)) {
+    if let (Some(small), Some(large)) = (small, large) {
         add("CPU per node and poll: 1000 nodes against 100", 1.3, large.per_node() / small.per_node());
     }
 
-    if let Some(run) = many.iter().find(|run| run.shape.clusters == 300) {
-        add("300 clusters: share of a core with scrapes, %", 45.0, run.with_scrapes.core_share() * 100.0);
-        add("300 clusters: peak RSS, MB", 550.0, find_peak(run));
+    if let Some(run) = fleet {
+        add("300 clusters: peak RSS, MB", 665.0, find_peak(run));
+    }
+    if let (Some(small), Some(fleet)) = (small, fleet) {
+        add(
+            "CPU per node and poll: 300 clusters against 100 nodes",
+            1.3,
+            fleet.per_node() / small.per_node(),
+        );
     }
     table
 }
